@@ -72,7 +72,7 @@ impl Decoder {
     }
 
     /// Reads a field; `at` names it in an error.
-    #[inline]
+    #[inline(never)] // One copy for each type, and not for each of some thousand fields.
     pub fn read<T: Wire>(&mut self, v: Version, at: &'static str) -> Result<T> {
         let read = T::read(self, v);
         if read.is_err() {
@@ -241,9 +241,16 @@ impl Decoder {
     /// `known` reads the field of a tag and returns true, or returns false for a tag it does not know,
     /// which is then skipped.
     pub fn tags(&mut self, v: Version, mut known: impl FnMut(&mut Self, u32) -> Result<bool>) -> Result<()> {
-        if !v.flexible {
-            return Ok(());
-        }
+        if v.flexible { self.tagged_section(&mut known) } else { Ok(()) }
+    }
+
+    /// Ends a struct that has no tagged fields: those that come are skipped.
+    pub(crate) fn no_tags(&mut self, v: Version) -> Result<()> {
+        self.tags(v, |_, _| Ok(false))
+    }
+
+    /// The same code for every struct.
+    fn tagged_section(&mut self, known: &mut dyn FnMut(&mut Self, u32) -> Result<bool>) -> Result<()> {
         let count = self.uvarint()?;
         let mut lowest = 0;
         for _ in 0..count {

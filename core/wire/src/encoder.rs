@@ -207,7 +207,7 @@ impl Encoder {
     }
 
     /// Writes a field; `at` names it in an error.
-    #[inline]
+    #[inline(never)] // One copy for each type, and not for each of some thousand fields.
     pub fn write<T: Wire>(&mut self, value: &T, v: Version, at: &'static str) {
         value.write(self, v);
         if let Some((_, field @ "")) = &mut self.error {
@@ -310,11 +310,23 @@ impl Encoder {
         if v.flexible {
             let mut tags = Tags { count: 0, body: Tags::value() };
             fill(&mut tags);
-            varint::write_u64(&mut self.tail, tags.count);
-            self.tail.extend_from_slice(&tags.body.tail);
-            if let Some((kind, at)) = tags.body.error {
-                self.fail(kind, at);
-            }
+            self.tagged_section(tags);
+        }
+    }
+
+    /// Ends a struct that has no tagged fields.
+    pub(crate) fn no_tags(&mut self, v: Version) {
+        if v.flexible {
+            self.tail.put_u8(0);
+        }
+    }
+
+    #[inline(never)]
+    fn tagged_section(&mut self, tags: Tags) {
+        varint::write_u64(&mut self.tail, tags.count);
+        self.tail.extend_from_slice(&tags.body.tail);
+        if let Some((kind, at)) = tags.body.error {
+            self.fail(kind, at);
         }
     }
 }

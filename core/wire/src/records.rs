@@ -51,8 +51,16 @@ impl Records {
         if !chunk.is_empty() {
             self.length += chunk.len();
             self.chunks.push(chunk);
-            self.extent = None;
+            if self.extent.is_some() {
+                self.forget_extent();
+            }
         }
+    }
+
+    /// Apart, so that what is done for every batch of a fetch is small enough to be inlined.
+    #[cold]
+    fn forget_extent(&mut self) {
+        self.extent = None;
     }
 
     /// The same records, of which is known that they also stand in a file, in one piece. A server can have the system send them

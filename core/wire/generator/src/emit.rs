@@ -276,7 +276,7 @@ fn emit_read(out: &mut String, schema: &Schema, s: &Struct) -> std::fmt::Result 
     }
     out.push_str("        };\n");
     if tagged.is_empty() {
-        out.push_str("        d.tags(v, |_, _| Ok(false))?;\n");
+        out.push_str("        d.no_tags(v)?;\n");
     } else {
         out.push_str("        d.tags(v, |d, tag| {\n            match tag {\n");
         for field in tagged {
@@ -370,7 +370,7 @@ fn emit_write(out: &mut String, schema: &Schema, s: &Struct) -> std::fmt::Result
     if schema.flexible.is_some() {
         let tagged = s.tagged();
         if tagged.is_empty() {
-            out.push_str("        e.tags(v, |_| {});\n");
+            out.push_str("        e.no_tags(v);\n");
         } else {
             out.push_str("        e.tags(v, |t| {\n");
             for field in tagged {

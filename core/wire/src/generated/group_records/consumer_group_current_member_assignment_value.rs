@@ -25,7 +25,7 @@ impl Wire for ConsumerGroupCurrentMemberAssignmentValue {
             assigned_partitions: d.read(v, "ConsumerGroupCurrentMemberAssignmentValue.assigned_partitions")?,
             partitions_pending_revocation: d.read(v, "ConsumerGroupCurrentMemberAssignmentValue.partitions_pending_revocation")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for ConsumerGroupCurrentMemberAssignmentValue {
         e.write(&self.state, v, "ConsumerGroupCurrentMemberAssignmentValue.state");
         e.write(&self.assigned_partitions, v, "ConsumerGroupCurrentMemberAssignmentValue.assigned_partitions");
         e.write(&self.partitions_pending_revocation, v, "ConsumerGroupCurrentMemberAssignmentValue.partitions_pending_revocation");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

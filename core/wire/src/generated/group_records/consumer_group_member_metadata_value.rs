@@ -91,14 +91,14 @@ impl Wire for ClassicMemberMetadata {
             session_timeout_ms: d.read(v, "ClassicMemberMetadata.session_timeout_ms")?,
             supported_protocols: d.read(v, "ClassicMemberMetadata.supported_protocols")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.session_timeout_ms, v, "ClassicMemberMetadata.session_timeout_ms");
         e.write(&self.supported_protocols, v, "ClassicMemberMetadata.supported_protocols");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -121,14 +121,14 @@ impl Wire for ClassicProtocol {
             name: d.read(v, "ClassicProtocol.name")?,
             metadata: d.read(v, "ClassicProtocol.metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ClassicProtocol.name");
         e.write(&self.metadata, v, "ClassicProtocol.metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

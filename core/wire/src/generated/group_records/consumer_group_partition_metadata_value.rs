@@ -17,13 +17,13 @@ impl Wire for ConsumerGroupPartitionMetadataValue {
         let this = Self {
             topics: d.read(v, "ConsumerGroupPartitionMetadataValue.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topics, v, "ConsumerGroupPartitionMetadataValue.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -48,7 +48,7 @@ impl Wire for TopicMetadata {
             num_partitions: d.read(v, "TopicMetadata.num_partitions")?,
             partition_metadata: d.read(v, "TopicMetadata.partition_metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -57,7 +57,7 @@ impl Wire for TopicMetadata {
         e.write(&self.topic_name, v, "TopicMetadata.topic_name");
         e.write(&self.num_partitions, v, "TopicMetadata.num_partitions");
         e.write(&self.partition_metadata, v, "TopicMetadata.partition_metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -78,14 +78,14 @@ impl Wire for PartitionMetadata {
             partition: d.read(v, "PartitionMetadata.partition")?,
             racks: d.read(v, "PartitionMetadata.racks")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition, v, "PartitionMetadata.partition");
         e.write(&self.racks, v, "PartitionMetadata.racks");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -21,7 +21,7 @@ impl Wire for ConsumerGroupRegularExpressionValue {
             version: d.read(v, "ConsumerGroupRegularExpressionValue.version")?,
             timestamp: d.read(v, "ConsumerGroupRegularExpressionValue.timestamp")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for ConsumerGroupRegularExpressionValue {
         e.write(&self.topics, v, "ConsumerGroupRegularExpressionValue.topics");
         e.write(&self.version, v, "ConsumerGroupRegularExpressionValue.version");
         e.write(&self.timestamp, v, "ConsumerGroupRegularExpressionValue.timestamp");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

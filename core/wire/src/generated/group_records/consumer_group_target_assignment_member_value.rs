@@ -17,13 +17,13 @@ impl Wire for ConsumerGroupTargetAssignmentMemberValue {
         let this = Self {
             topic_partitions: d.read(v, "ConsumerGroupTargetAssignmentMemberValue.topic_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_partitions, v, "ConsumerGroupTargetAssignmentMemberValue.topic_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for TopicPartition {
             topic_id: d.read(v, "TopicPartition.topic_id")?,
             partitions: d.read(v, "TopicPartition.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicPartition.topic_id");
         e.write(&self.partitions, v, "TopicPartition.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -44,7 +44,7 @@ impl Wire for GroupMetadataValue {
             current_state_timestamp: if v.number >= 2 { d.read(v, "GroupMetadataValue.current_state_timestamp")? } else { -1 },
             members: d.read(v, "GroupMetadataValue.members")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -55,7 +55,7 @@ impl Wire for GroupMetadataValue {
         e.write(&self.leader, v, "GroupMetadataValue.leader");
         if v.number >= 2 { e.write(&self.current_state_timestamp, v, "GroupMetadataValue.current_state_timestamp"); }
         e.write(&self.members, v, "GroupMetadataValue.members");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -108,7 +108,7 @@ impl Wire for MemberMetadata {
             subscription: d.read(v, "MemberMetadata.subscription")?,
             assignment: d.read(v, "MemberMetadata.assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -121,7 +121,7 @@ impl Wire for MemberMetadata {
         e.write(&self.session_timeout, v, "MemberMetadata.session_timeout");
         e.write(&self.subscription, v, "MemberMetadata.subscription");
         e.write(&self.assignment, v, "MemberMetadata.assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

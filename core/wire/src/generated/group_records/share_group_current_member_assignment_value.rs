@@ -23,7 +23,7 @@ impl Wire for ShareGroupCurrentMemberAssignmentValue {
             state: d.read(v, "ShareGroupCurrentMemberAssignmentValue.state")?,
             assigned_partitions: d.read(v, "ShareGroupCurrentMemberAssignmentValue.assigned_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for ShareGroupCurrentMemberAssignmentValue {
         e.write(&self.previous_member_epoch, v, "ShareGroupCurrentMemberAssignmentValue.previous_member_epoch");
         e.write(&self.state, v, "ShareGroupCurrentMemberAssignmentValue.state");
         e.write(&self.assigned_partitions, v, "ShareGroupCurrentMemberAssignmentValue.assigned_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for TopicPartitions {
             topic_id: d.read(v, "TopicPartitions.topic_id")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicPartitions.topic_id");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

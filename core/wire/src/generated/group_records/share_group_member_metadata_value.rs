@@ -34,7 +34,7 @@ impl Wire for ShareGroupMemberMetadataValue {
             client_host: d.read(v, "ShareGroupMemberMetadataValue.client_host")?,
             subscribed_topic_names: d.read(v, "ShareGroupMemberMetadataValue.subscribed_topic_names")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for ShareGroupMemberMetadataValue {
         e.write(&self.client_id, v, "ShareGroupMemberMetadataValue.client_id");
         e.write(&self.client_host, v, "ShareGroupMemberMetadataValue.client_host");
         e.write(&self.subscribed_topic_names, v, "ShareGroupMemberMetadataValue.subscribed_topic_names");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

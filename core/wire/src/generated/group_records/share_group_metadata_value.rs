@@ -19,14 +19,14 @@ impl Wire for ShareGroupMetadataValue {
             epoch: d.read(v, "ShareGroupMetadataValue.epoch")?,
             metadata_hash: d.read(v, "ShareGroupMetadataValue.metadata_hash")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.epoch, v, "ShareGroupMetadataValue.epoch");
         e.write(&self.metadata_hash, v, "ShareGroupMetadataValue.metadata_hash");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

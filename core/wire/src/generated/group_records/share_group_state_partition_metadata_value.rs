@@ -21,7 +21,7 @@ impl Wire for ShareGroupStatePartitionMetadataValue {
             initialized_topics: d.read(v, "ShareGroupStatePartitionMetadataValue.initialized_topics")?,
             deleting_topics: d.read(v, "ShareGroupStatePartitionMetadataValue.deleting_topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for ShareGroupStatePartitionMetadataValue {
         e.write(&self.initializing_topics, v, "ShareGroupStatePartitionMetadataValue.initializing_topics");
         e.write(&self.initialized_topics, v, "ShareGroupStatePartitionMetadataValue.initialized_topics");
         e.write(&self.deleting_topics, v, "ShareGroupStatePartitionMetadataValue.deleting_topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for TopicInfo {
             topic_id: d.read(v, "TopicInfo.topic_id")?,
             topic_name: d.read(v, "TopicInfo.topic_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicInfo.topic_id");
         e.write(&self.topic_name, v, "TopicInfo.topic_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -80,7 +80,7 @@ impl Wire for TopicPartitionsInfo {
             topic_name: d.read(v, "TopicPartitionsInfo.topic_name")?,
             partitions: d.read(v, "TopicPartitionsInfo.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -88,7 +88,7 @@ impl Wire for TopicPartitionsInfo {
         e.write(&self.topic_id, v, "TopicPartitionsInfo.topic_id");
         e.write(&self.topic_name, v, "TopicPartitionsInfo.topic_name");
         e.write(&self.partitions, v, "TopicPartitionsInfo.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

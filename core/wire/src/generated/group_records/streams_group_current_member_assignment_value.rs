@@ -33,7 +33,7 @@ impl Wire for StreamsGroupCurrentMemberAssignmentValue {
             standby_tasks_pending_revocation: d.read(v, "StreamsGroupCurrentMemberAssignmentValue.standby_tasks_pending_revocation")?,
             warmup_tasks_pending_revocation: d.read(v, "StreamsGroupCurrentMemberAssignmentValue.warmup_tasks_pending_revocation")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for StreamsGroupCurrentMemberAssignmentValue {
         e.write(&self.active_tasks_pending_revocation, v, "StreamsGroupCurrentMemberAssignmentValue.active_tasks_pending_revocation");
         e.write(&self.standby_tasks_pending_revocation, v, "StreamsGroupCurrentMemberAssignmentValue.standby_tasks_pending_revocation");
         e.write(&self.warmup_tasks_pending_revocation, v, "StreamsGroupCurrentMemberAssignmentValue.warmup_tasks_pending_revocation");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

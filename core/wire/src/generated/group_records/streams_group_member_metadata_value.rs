@@ -49,7 +49,7 @@ impl Wire for StreamsGroupMemberMetadataValue {
             user_endpoint: d.read(v, "StreamsGroupMemberMetadataValue.user_endpoint")?,
             client_tags: d.read(v, "StreamsGroupMemberMetadataValue.client_tags")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for StreamsGroupMemberMetadataValue {
         e.write(&self.process_id, v, "StreamsGroupMemberMetadataValue.process_id");
         e.write(&self.user_endpoint, v, "StreamsGroupMemberMetadataValue.user_endpoint");
         e.write(&self.client_tags, v, "StreamsGroupMemberMetadataValue.client_tags");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -84,14 +84,14 @@ impl Wire for KeyValue {
             key: d.read(v, "KeyValue.key")?,
             value: d.read(v, "KeyValue.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "KeyValue.key");
         e.write(&self.value, v, "KeyValue.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -112,14 +112,14 @@ impl Wire for Endpoint {
             host: d.read(v, "Endpoint.host")?,
             port: d.read(v, "Endpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.host, v, "Endpoint.host");
         e.write(&self.port, v, "Endpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

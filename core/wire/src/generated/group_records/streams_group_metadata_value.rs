@@ -72,14 +72,14 @@ impl Wire for LastAssignmentConfig {
             key: d.read(v, "LastAssignmentConfig.key")?,
             value: d.read(v, "LastAssignmentConfig.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "LastAssignmentConfig.key");
         e.write(&self.value, v, "LastAssignmentConfig.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

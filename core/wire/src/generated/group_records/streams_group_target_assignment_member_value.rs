@@ -21,7 +21,7 @@ impl Wire for StreamsGroupTargetAssignmentMemberValue {
             standby_tasks: d.read(v, "StreamsGroupTargetAssignmentMemberValue.standby_tasks")?,
             warmup_tasks: d.read(v, "StreamsGroupTargetAssignmentMemberValue.warmup_tasks")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for StreamsGroupTargetAssignmentMemberValue {
         e.write(&self.active_tasks, v, "StreamsGroupTargetAssignmentMemberValue.active_tasks");
         e.write(&self.standby_tasks, v, "StreamsGroupTargetAssignmentMemberValue.standby_tasks");
         e.write(&self.warmup_tasks, v, "StreamsGroupTargetAssignmentMemberValue.warmup_tasks");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for TaskIds {
             subtopology_id: d.read(v, "TaskIds.subtopology_id")?,
             partitions: d.read(v, "TaskIds.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.subtopology_id, v, "TaskIds.subtopology_id");
         e.write(&self.partitions, v, "TaskIds.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

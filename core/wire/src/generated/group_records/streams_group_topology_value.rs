@@ -19,14 +19,14 @@ impl Wire for StreamsGroupTopologyValue {
             epoch: d.read(v, "StreamsGroupTopologyValue.epoch")?,
             subtopologies: d.read(v, "StreamsGroupTopologyValue.subtopologies")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.epoch, v, "StreamsGroupTopologyValue.epoch");
         e.write(&self.subtopologies, v, "StreamsGroupTopologyValue.subtopologies");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -57,7 +57,7 @@ impl Wire for Subtopology {
             repartition_source_topics: d.read(v, "Subtopology.repartition_source_topics")?,
             copartition_groups: d.read(v, "Subtopology.copartition_groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -69,7 +69,7 @@ impl Wire for Subtopology {
         e.write(&self.repartition_sink_topics, v, "Subtopology.repartition_sink_topics");
         e.write(&self.repartition_source_topics, v, "Subtopology.repartition_source_topics");
         e.write(&self.copartition_groups, v, "Subtopology.copartition_groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -92,7 +92,7 @@ impl Wire for CopartitionGroup {
             source_topic_regex: d.read(v, "CopartitionGroup.source_topic_regex")?,
             repartition_source_topics: d.read(v, "CopartitionGroup.repartition_source_topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for CopartitionGroup {
         e.write(&self.source_topics, v, "CopartitionGroup.source_topics");
         e.write(&self.source_topic_regex, v, "CopartitionGroup.source_topic_regex");
         e.write(&self.repartition_source_topics, v, "CopartitionGroup.repartition_source_topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -125,7 +125,7 @@ impl Wire for TopicInfo {
             replication_factor: d.read(v, "TopicInfo.replication_factor")?,
             topic_configs: d.read(v, "TopicInfo.topic_configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -134,7 +134,7 @@ impl Wire for TopicInfo {
         e.write(&self.partitions, v, "TopicInfo.partitions");
         e.write(&self.replication_factor, v, "TopicInfo.replication_factor");
         e.write(&self.topic_configs, v, "TopicInfo.topic_configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -155,14 +155,14 @@ impl Wire for TopicConfig {
             key: d.read(v, "TopicConfig.key")?,
             value: d.read(v, "TopicConfig.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "TopicConfig.key");
         e.write(&self.value, v, "TopicConfig.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -26,7 +26,7 @@ impl Wire for AddOffsetsToTxnRequest {
             producer_epoch: d.read(v, "AddOffsetsToTxnRequest.producer_epoch")?,
             group_id: d.read(v, "AddOffsetsToTxnRequest.group_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for AddOffsetsToTxnRequest {
         e.write(&self.producer_id, v, "AddOffsetsToTxnRequest.producer_id");
         e.write(&self.producer_epoch, v, "AddOffsetsToTxnRequest.producer_epoch");
         e.write(&self.group_id, v, "AddOffsetsToTxnRequest.group_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -29,7 +29,7 @@ impl Wire for AddPartitionsToTxnRequest {
             v3_and_below_producer_epoch: if v.number <= 3 { d.read(v, "AddPartitionsToTxnRequest.v3_and_below_producer_epoch")? } else { 0 },
             v3_and_below_topics: if v.number <= 3 { d.read(v, "AddPartitionsToTxnRequest.v3_and_below_topics")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for AddPartitionsToTxnRequest {
         if v.number <= 3 { e.write(&self.v3_and_below_producer_id, v, "AddPartitionsToTxnRequest.v3_and_below_producer_id"); } else { e.absent(self.v3_and_below_producer_id != 0, "AddPartitionsToTxnRequest.v3_and_below_producer_id"); }
         if v.number <= 3 { e.write(&self.v3_and_below_producer_epoch, v, "AddPartitionsToTxnRequest.v3_and_below_producer_epoch"); } else { e.absent(self.v3_and_below_producer_epoch != 0, "AddPartitionsToTxnRequest.v3_and_below_producer_epoch"); }
         if v.number <= 3 { e.write(&self.v3_and_below_topics, v, "AddPartitionsToTxnRequest.v3_and_below_topics"); } else { e.absent(!self.v3_and_below_topics.is_empty(), "AddPartitionsToTxnRequest.v3_and_below_topics"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -66,7 +66,7 @@ impl Wire for AddPartitionsToTxnTransaction {
             verify_only: d.read(v, "AddPartitionsToTxnTransaction.verify_only")?,
             topics: d.read(v, "AddPartitionsToTxnTransaction.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -76,7 +76,7 @@ impl Wire for AddPartitionsToTxnTransaction {
         e.write(&self.producer_epoch, v, "AddPartitionsToTxnTransaction.producer_epoch");
         e.write(&self.verify_only, v, "AddPartitionsToTxnTransaction.verify_only");
         e.write(&self.topics, v, "AddPartitionsToTxnTransaction.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -100,14 +100,14 @@ impl Wire for AddPartitionsToTxnTopic {
             name: d.read(v, "AddPartitionsToTxnTopic.name")?,
             partitions: d.read(v, "AddPartitionsToTxnTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "AddPartitionsToTxnTopic.name");
         e.write(&self.partitions, v, "AddPartitionsToTxnTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

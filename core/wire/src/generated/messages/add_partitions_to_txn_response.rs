@@ -27,7 +27,7 @@ impl Wire for AddPartitionsToTxnResponse {
             results_by_transaction: if v.number >= 4 { d.read(v, "AddPartitionsToTxnResponse.results_by_transaction")? } else { Vec::new() },
             results_by_topic_v3_and_below: if v.number <= 3 { d.read(v, "AddPartitionsToTxnResponse.results_by_topic_v3_and_below")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -36,7 +36,7 @@ impl Wire for AddPartitionsToTxnResponse {
         if v.number >= 4 { e.write(&self.error_code, v, "AddPartitionsToTxnResponse.error_code"); }
         if v.number >= 4 { e.write(&self.results_by_transaction, v, "AddPartitionsToTxnResponse.results_by_transaction"); } else { e.absent(!self.results_by_transaction.is_empty(), "AddPartitionsToTxnResponse.results_by_transaction"); }
         if v.number <= 3 { e.write(&self.results_by_topic_v3_and_below, v, "AddPartitionsToTxnResponse.results_by_topic_v3_and_below"); } else { e.absent(!self.results_by_topic_v3_and_below.is_empty(), "AddPartitionsToTxnResponse.results_by_topic_v3_and_below"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -57,14 +57,14 @@ impl Wire for AddPartitionsToTxnResult {
             transactional_id: d.read(v, "AddPartitionsToTxnResult.transactional_id")?,
             topic_results: d.read(v, "AddPartitionsToTxnResult.topic_results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.transactional_id, v, "AddPartitionsToTxnResult.transactional_id");
         e.write(&self.topic_results, v, "AddPartitionsToTxnResult.topic_results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -88,14 +88,14 @@ impl Wire for AddPartitionsToTxnPartitionResult {
             partition_index: d.read(v, "AddPartitionsToTxnPartitionResult.partition_index")?,
             partition_error_code: d.read(v, "AddPartitionsToTxnPartitionResult.partition_error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "AddPartitionsToTxnPartitionResult.partition_index");
         e.write(&self.partition_error_code, v, "AddPartitionsToTxnPartitionResult.partition_error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -119,14 +119,14 @@ impl Wire for AddPartitionsToTxnTopicResult {
             name: d.read(v, "AddPartitionsToTxnTopicResult.name")?,
             results_by_partition: d.read(v, "AddPartitionsToTxnTopicResult.results_by_partition")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "AddPartitionsToTxnTopicResult.name");
         e.write(&self.results_by_partition, v, "AddPartitionsToTxnTopicResult.results_by_partition");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -43,7 +43,7 @@ impl Wire for AddRaftVoterRequest {
             listeners: d.read(v, "AddRaftVoterRequest.listeners")?,
             ack_when_committed: if v.number >= 1 { d.read(v, "AddRaftVoterRequest.ack_when_committed")? } else { true },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -54,7 +54,7 @@ impl Wire for AddRaftVoterRequest {
         e.write(&self.voter_directory_id, v, "AddRaftVoterRequest.voter_directory_id");
         e.write(&self.listeners, v, "AddRaftVoterRequest.listeners");
         if v.number >= 1 { e.write(&self.ack_when_committed, v, "AddRaftVoterRequest.ack_when_committed"); } else { e.absent(!self.ack_when_committed, "AddRaftVoterRequest.ack_when_committed"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,7 +77,7 @@ impl Wire for Listener {
             host: d.read(v, "Listener.host")?,
             port: d.read(v, "Listener.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -85,7 +85,7 @@ impl Wire for Listener {
         e.write(&self.name, v, "Listener.name");
         e.write(&self.host, v, "Listener.host");
         e.write(&self.port, v, "Listener.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for AddRaftVoterResponse {
             error_code: d.read(v, "AddRaftVoterResponse.error_code")?,
             error_message: d.read(v, "AddRaftVoterResponse.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for AddRaftVoterResponse {
         e.write(&self.throttle_time_ms, v, "AddRaftVoterResponse.throttle_time_ms");
         e.write(&self.error_code, v, "AddRaftVoterResponse.error_code");
         e.write(&self.error_message, v, "AddRaftVoterResponse.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

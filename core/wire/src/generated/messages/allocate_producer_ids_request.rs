@@ -28,14 +28,14 @@ impl Wire for AllocateProducerIdsRequest {
             broker_id: d.read(v, "AllocateProducerIdsRequest.broker_id")?,
             broker_epoch: d.read(v, "AllocateProducerIdsRequest.broker_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.broker_id, v, "AllocateProducerIdsRequest.broker_id");
         e.write(&self.broker_epoch, v, "AllocateProducerIdsRequest.broker_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,7 +23,7 @@ impl Wire for AllocateProducerIdsResponse {
             producer_id_start: d.read(v, "AllocateProducerIdsResponse.producer_id_start")?,
             producer_id_len: d.read(v, "AllocateProducerIdsResponse.producer_id_len")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for AllocateProducerIdsResponse {
         e.write(&self.error_code, v, "AllocateProducerIdsResponse.error_code");
         e.write(&self.producer_id_start, v, "AllocateProducerIdsResponse.producer_id_start");
         e.write(&self.producer_id_len, v, "AllocateProducerIdsResponse.producer_id_len");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

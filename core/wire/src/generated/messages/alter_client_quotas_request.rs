@@ -22,14 +22,14 @@ impl Wire for AlterClientQuotasRequest {
             entries: d.read(v, "AlterClientQuotasRequest.entries")?,
             validate_only: d.read(v, "AlterClientQuotasRequest.validate_only")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entries, v, "AlterClientQuotasRequest.entries");
         e.write(&self.validate_only, v, "AlterClientQuotasRequest.validate_only");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for EntryData {
             entity: d.read(v, "EntryData.entity")?,
             ops: d.read(v, "EntryData.ops")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity, v, "EntryData.entity");
         e.write(&self.ops, v, "EntryData.ops");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -83,7 +83,7 @@ impl Wire for OpData {
             value: d.read(v, "OpData.value")?,
             remove: d.read(v, "OpData.remove")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for OpData {
         e.write(&self.key, v, "OpData.key");
         e.write(&self.value, v, "OpData.value");
         e.write(&self.remove, v, "OpData.remove");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -124,14 +124,14 @@ impl Wire for EntityData {
             entity_type: d.read(v, "EntityData.entity_type")?,
             entity_name: d.read(v, "EntityData.entity_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity_type, v, "EntityData.entity_type");
         e.write(&self.entity_name, v, "EntityData.entity_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

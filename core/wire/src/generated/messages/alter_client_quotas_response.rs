@@ -22,14 +22,14 @@ impl Wire for AlterClientQuotasResponse {
             throttle_time_ms: d.read(v, "AlterClientQuotasResponse.throttle_time_ms")?,
             entries: d.read(v, "AlterClientQuotasResponse.entries")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "AlterClientQuotasResponse.throttle_time_ms");
         e.write(&self.entries, v, "AlterClientQuotasResponse.entries");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -65,7 +65,7 @@ impl Wire for EntryData {
             error_message: d.read(v, "EntryData.error_message")?,
             entity: d.read(v, "EntryData.entity")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -73,7 +73,7 @@ impl Wire for EntryData {
         e.write(&self.error_code, v, "EntryData.error_code");
         e.write(&self.error_message, v, "EntryData.error_message");
         e.write(&self.entity, v, "EntryData.entity");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -106,14 +106,14 @@ impl Wire for EntityData {
             entity_type: d.read(v, "EntityData.entity_type")?,
             entity_name: d.read(v, "EntityData.entity_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity_type, v, "EntityData.entity_type");
         e.write(&self.entity_name, v, "EntityData.entity_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for AlterConfigsRequest {
             resources: d.read(v, "AlterConfigsRequest.resources")?,
             validate_only: d.read(v, "AlterConfigsRequest.validate_only")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.resources, v, "AlterConfigsRequest.resources");
         e.write(&self.validate_only, v, "AlterConfigsRequest.validate_only");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for AlterConfigsResource {
             resource_name: d.read(v, "AlterConfigsResource.resource_name")?,
             configs: d.read(v, "AlterConfigsResource.configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for AlterConfigsResource {
         e.write(&self.resource_type, v, "AlterConfigsResource.resource_type");
         e.write(&self.resource_name, v, "AlterConfigsResource.resource_name");
         e.write(&self.configs, v, "AlterConfigsResource.configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -96,14 +96,14 @@ impl Wire for AlterableConfig {
             name: d.read(v, "AlterableConfig.name")?,
             value: d.read(v, "AlterableConfig.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "AlterableConfig.name");
         e.write(&self.value, v, "AlterableConfig.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -34,7 +34,7 @@ impl Wire for AlterPartitionReassignmentsRequest {
             allow_replication_factor_change: if v.number >= 1 { d.read(v, "AlterPartitionReassignmentsRequest.allow_replication_factor_change")? } else { true },
             topics: d.read(v, "AlterPartitionReassignmentsRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -42,7 +42,7 @@ impl Wire for AlterPartitionReassignmentsRequest {
         e.write(&self.timeout_ms, v, "AlterPartitionReassignmentsRequest.timeout_ms");
         if v.number >= 1 { e.write(&self.allow_replication_factor_change, v, "AlterPartitionReassignmentsRequest.allow_replication_factor_change"); } else { e.absent(!self.allow_replication_factor_change, "AlterPartitionReassignmentsRequest.allow_replication_factor_change"); }
         e.write(&self.topics, v, "AlterPartitionReassignmentsRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -63,14 +63,14 @@ impl Wire for ReassignableTopic {
             name: d.read(v, "ReassignableTopic.name")?,
             partitions: d.read(v, "ReassignableTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ReassignableTopic.name");
         e.write(&self.partitions, v, "ReassignableTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -91,14 +91,14 @@ impl Wire for ReassignablePartition {
             partition_index: d.read(v, "ReassignablePartition.partition_index")?,
             replicas: d.read(v, "ReassignablePartition.replicas")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "ReassignablePartition.partition_index");
         e.write(&self.replicas, v, "ReassignablePartition.replicas");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

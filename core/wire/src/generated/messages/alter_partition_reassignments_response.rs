@@ -40,7 +40,7 @@ impl Wire for AlterPartitionReassignmentsResponse {
             error_message: d.read(v, "AlterPartitionReassignmentsResponse.error_message")?,
             responses: d.read(v, "AlterPartitionReassignmentsResponse.responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -50,7 +50,7 @@ impl Wire for AlterPartitionReassignmentsResponse {
         e.write(&self.error_code, v, "AlterPartitionReassignmentsResponse.error_code");
         e.write(&self.error_message, v, "AlterPartitionReassignmentsResponse.error_message");
         e.write(&self.responses, v, "AlterPartitionReassignmentsResponse.responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -71,14 +71,14 @@ impl Wire for ReassignableTopicResponse {
             name: d.read(v, "ReassignableTopicResponse.name")?,
             partitions: d.read(v, "ReassignableTopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ReassignableTopicResponse.name");
         e.write(&self.partitions, v, "ReassignableTopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -111,7 +111,7 @@ impl Wire for ReassignablePartitionResponse {
             error_code: d.read(v, "ReassignablePartitionResponse.error_code")?,
             error_message: d.read(v, "ReassignablePartitionResponse.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -119,7 +119,7 @@ impl Wire for ReassignablePartitionResponse {
         e.write(&self.partition_index, v, "ReassignablePartitionResponse.partition_index");
         e.write(&self.error_code, v, "ReassignablePartitionResponse.error_code");
         e.write(&self.error_message, v, "ReassignablePartitionResponse.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for AlterPartitionRequest {
             broker_epoch: d.read(v, "AlterPartitionRequest.broker_epoch")?,
             topics: d.read(v, "AlterPartitionRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for AlterPartitionRequest {
         e.write(&self.broker_id, v, "AlterPartitionRequest.broker_id");
         e.write(&self.broker_epoch, v, "AlterPartitionRequest.broker_epoch");
         e.write(&self.topics, v, "AlterPartitionRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -60,14 +60,14 @@ impl Wire for TopicData {
             topic_id: d.read(v, "TopicData.topic_id")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicData.topic_id");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -96,7 +96,7 @@ impl Wire for PartitionData {
             leader_recovery_state: d.read(v, "PartitionData.leader_recovery_state")?,
             partition_epoch: d.read(v, "PartitionData.partition_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -107,7 +107,7 @@ impl Wire for PartitionData {
         if v.number >= 3 { e.write(&self.new_isr_with_epochs, v, "PartitionData.new_isr_with_epochs"); } else { e.absent(!self.new_isr_with_epochs.is_empty(), "PartitionData.new_isr_with_epochs"); }
         e.write(&self.leader_recovery_state, v, "PartitionData.leader_recovery_state");
         e.write(&self.partition_epoch, v, "PartitionData.partition_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -137,14 +137,14 @@ impl Wire for BrokerState {
             broker_id: d.read(v, "BrokerState.broker_id")?,
             broker_epoch: d.read(v, "BrokerState.broker_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.broker_id, v, "BrokerState.broker_id");
         e.write(&self.broker_epoch, v, "BrokerState.broker_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

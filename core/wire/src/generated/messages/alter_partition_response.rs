@@ -21,7 +21,7 @@ impl Wire for AlterPartitionResponse {
             error_code: d.read(v, "AlterPartitionResponse.error_code")?,
             topics: d.read(v, "AlterPartitionResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for AlterPartitionResponse {
         e.write(&self.throttle_time_ms, v, "AlterPartitionResponse.throttle_time_ms");
         e.write(&self.error_code, v, "AlterPartitionResponse.error_code");
         e.write(&self.topics, v, "AlterPartitionResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for TopicData {
             topic_id: d.read(v, "TopicData.topic_id")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicData.topic_id");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -88,7 +88,7 @@ impl Wire for PartitionData {
             leader_recovery_state: d.read(v, "PartitionData.leader_recovery_state")?,
             partition_epoch: d.read(v, "PartitionData.partition_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for PartitionData {
         e.write(&self.isr, v, "PartitionData.isr");
         e.write(&self.leader_recovery_state, v, "PartitionData.leader_recovery_state");
         e.write(&self.partition_epoch, v, "PartitionData.partition_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -20,13 +20,13 @@ impl Wire for AlterReplicaLogDirsRequest {
         let this = Self {
             dirs: d.read(v, "AlterReplicaLogDirsRequest.dirs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.dirs, v, "AlterReplicaLogDirsRequest.dirs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for AlterReplicaLogDir {
             path: d.read(v, "AlterReplicaLogDir.path")?,
             topics: d.read(v, "AlterReplicaLogDir.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.path, v, "AlterReplicaLogDir.path");
         e.write(&self.topics, v, "AlterReplicaLogDir.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -81,14 +81,14 @@ impl Wire for AlterReplicaLogDirTopic {
             name: d.read(v, "AlterReplicaLogDirTopic.name")?,
             partitions: d.read(v, "AlterReplicaLogDirTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "AlterReplicaLogDirTopic.name");
         e.write(&self.partitions, v, "AlterReplicaLogDirTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for AlterReplicaLogDirsResponse {
             throttle_time_ms: d.read(v, "AlterReplicaLogDirsResponse.throttle_time_ms")?,
             results: d.read(v, "AlterReplicaLogDirsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "AlterReplicaLogDirsResponse.throttle_time_ms");
         e.write(&self.results, v, "AlterReplicaLogDirsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for AlterReplicaLogDirTopicResult {
             topic_name: d.read(v, "AlterReplicaLogDirTopicResult.topic_name")?,
             partitions: d.read(v, "AlterReplicaLogDirTopicResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "AlterReplicaLogDirTopicResult.topic_name");
         e.write(&self.partitions, v, "AlterReplicaLogDirTopicResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -84,14 +84,14 @@ impl Wire for AlterReplicaLogDirPartitionResult {
             partition_index: d.read(v, "AlterReplicaLogDirPartitionResult.partition_index")?,
             error_code: d.read(v, "AlterReplicaLogDirPartitionResult.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "AlterReplicaLogDirPartitionResult.partition_index");
         e.write(&self.error_code, v, "AlterReplicaLogDirPartitionResult.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for AlterShareGroupOffsetsRequest {
             group_id: d.read(v, "AlterShareGroupOffsetsRequest.group_id")?,
             topics: d.read(v, "AlterShareGroupOffsetsRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "AlterShareGroupOffsetsRequest.group_id");
         e.write(&self.topics, v, "AlterShareGroupOffsetsRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for AlterShareGroupOffsetsRequestTopic {
             topic_name: d.read(v, "AlterShareGroupOffsetsRequestTopic.topic_name")?,
             partitions: d.read(v, "AlterShareGroupOffsetsRequestTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "AlterShareGroupOffsetsRequestTopic.topic_name");
         e.write(&self.partitions, v, "AlterShareGroupOffsetsRequestTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -75,14 +75,14 @@ impl Wire for AlterShareGroupOffsetsRequestPartition {
             partition_index: d.read(v, "AlterShareGroupOffsetsRequestPartition.partition_index")?,
             start_offset: d.read(v, "AlterShareGroupOffsetsRequestPartition.start_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "AlterShareGroupOffsetsRequestPartition.partition_index");
         e.write(&self.start_offset, v, "AlterShareGroupOffsetsRequestPartition.start_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,7 +23,7 @@ impl Wire for AlterShareGroupOffsetsResponse {
             error_message: d.read(v, "AlterShareGroupOffsetsResponse.error_message")?,
             responses: d.read(v, "AlterShareGroupOffsetsResponse.responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for AlterShareGroupOffsetsResponse {
         e.write(&self.error_code, v, "AlterShareGroupOffsetsResponse.error_code");
         e.write(&self.error_message, v, "AlterShareGroupOffsetsResponse.error_message");
         e.write(&self.responses, v, "AlterShareGroupOffsetsResponse.responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for AlterShareGroupOffsetsResponseTopic {
             topic_id: d.read(v, "AlterShareGroupOffsetsResponseTopic.topic_id")?,
             partitions: d.read(v, "AlterShareGroupOffsetsResponseTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for AlterShareGroupOffsetsResponseTopic {
         e.write(&self.topic_name, v, "AlterShareGroupOffsetsResponseTopic.topic_name");
         e.write(&self.topic_id, v, "AlterShareGroupOffsetsResponseTopic.topic_id");
         e.write(&self.partitions, v, "AlterShareGroupOffsetsResponseTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -86,7 +86,7 @@ impl Wire for AlterShareGroupOffsetsResponsePartition {
             error_code: d.read(v, "AlterShareGroupOffsetsResponsePartition.error_code")?,
             error_message: d.read(v, "AlterShareGroupOffsetsResponsePartition.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -94,7 +94,7 @@ impl Wire for AlterShareGroupOffsetsResponsePartition {
         e.write(&self.partition_index, v, "AlterShareGroupOffsetsResponsePartition.partition_index");
         e.write(&self.error_code, v, "AlterShareGroupOffsetsResponsePartition.error_code");
         e.write(&self.error_message, v, "AlterShareGroupOffsetsResponsePartition.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

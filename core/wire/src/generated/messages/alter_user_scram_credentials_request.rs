@@ -19,14 +19,14 @@ impl Wire for AlterUserScramCredentialsRequest {
             deletions: d.read(v, "AlterUserScramCredentialsRequest.deletions")?,
             upsertions: d.read(v, "AlterUserScramCredentialsRequest.upsertions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.deletions, v, "AlterUserScramCredentialsRequest.deletions");
         e.write(&self.upsertions, v, "AlterUserScramCredentialsRequest.upsertions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,7 +53,7 @@ impl Wire for ScramCredentialUpsertion {
             salt: d.read(v, "ScramCredentialUpsertion.salt")?,
             salted_password: d.read(v, "ScramCredentialUpsertion.salted_password")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for ScramCredentialUpsertion {
         e.write(&self.iterations, v, "ScramCredentialUpsertion.iterations");
         e.write(&self.salt, v, "ScramCredentialUpsertion.salt");
         e.write(&self.salted_password, v, "ScramCredentialUpsertion.salted_password");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -84,14 +84,14 @@ impl Wire for ScramCredentialDeletion {
             name: d.read(v, "ScramCredentialDeletion.name")?,
             mechanism: d.read(v, "ScramCredentialDeletion.mechanism")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ScramCredentialDeletion.name");
         e.write(&self.mechanism, v, "ScramCredentialDeletion.mechanism");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

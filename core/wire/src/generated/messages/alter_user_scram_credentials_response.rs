@@ -19,14 +19,14 @@ impl Wire for AlterUserScramCredentialsResponse {
             throttle_time_ms: d.read(v, "AlterUserScramCredentialsResponse.throttle_time_ms")?,
             results: d.read(v, "AlterUserScramCredentialsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "AlterUserScramCredentialsResponse.throttle_time_ms");
         e.write(&self.results, v, "AlterUserScramCredentialsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -59,7 +59,7 @@ impl Wire for AlterUserScramCredentialsResult {
             error_code: d.read(v, "AlterUserScramCredentialsResult.error_code")?,
             error_message: d.read(v, "AlterUserScramCredentialsResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -67,7 +67,7 @@ impl Wire for AlterUserScramCredentialsResult {
         e.write(&self.user, v, "AlterUserScramCredentialsResult.user");
         e.write(&self.error_code, v, "AlterUserScramCredentialsResult.error_code");
         e.write(&self.error_message, v, "AlterUserScramCredentialsResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for ApiVersionsRequest {
             client_software_name: if v.number >= 3 { d.read(v, "ApiVersionsRequest.client_software_name")? } else { Str::default() },
             client_software_version: if v.number >= 3 { d.read(v, "ApiVersionsRequest.client_software_version")? } else { Str::default() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 3 { e.write(&self.client_software_name, v, "ApiVersionsRequest.client_software_name"); }
         if v.number >= 3 { e.write(&self.client_software_version, v, "ApiVersionsRequest.client_software_version"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -92,7 +92,7 @@ impl Wire for FinalizedFeatureKey {
             max_version_level: d.read(v, "FinalizedFeatureKey.max_version_level")?,
             min_version_level: d.read(v, "FinalizedFeatureKey.min_version_level")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for FinalizedFeatureKey {
         e.write(&self.name, v, "FinalizedFeatureKey.name");
         e.write(&self.max_version_level, v, "FinalizedFeatureKey.max_version_level");
         e.write(&self.min_version_level, v, "FinalizedFeatureKey.min_version_level");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -123,7 +123,7 @@ impl Wire for SupportedFeatureKey {
             min_version: d.read(v, "SupportedFeatureKey.min_version")?,
             max_version: d.read(v, "SupportedFeatureKey.max_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -131,7 +131,7 @@ impl Wire for SupportedFeatureKey {
         e.write(&self.name, v, "SupportedFeatureKey.name");
         e.write(&self.min_version, v, "SupportedFeatureKey.min_version");
         e.write(&self.max_version, v, "SupportedFeatureKey.max_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -157,7 +157,7 @@ impl Wire for ApiVersion {
             min_version: d.read(v, "ApiVersion.min_version")?,
             max_version: d.read(v, "ApiVersion.max_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -165,7 +165,7 @@ impl Wire for ApiVersion {
         e.write(&self.api_key, v, "ApiVersion.api_key");
         e.write(&self.min_version, v, "ApiVersion.min_version");
         e.write(&self.max_version, v, "ApiVersion.max_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

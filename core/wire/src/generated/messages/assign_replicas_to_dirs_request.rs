@@ -31,7 +31,7 @@ impl Wire for AssignReplicasToDirsRequest {
             broker_epoch: d.read(v, "AssignReplicasToDirsRequest.broker_epoch")?,
             directories: d.read(v, "AssignReplicasToDirsRequest.directories")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for AssignReplicasToDirsRequest {
         e.write(&self.broker_id, v, "AssignReplicasToDirsRequest.broker_id");
         e.write(&self.broker_epoch, v, "AssignReplicasToDirsRequest.broker_epoch");
         e.write(&self.directories, v, "AssignReplicasToDirsRequest.directories");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -60,14 +60,14 @@ impl Wire for DirectoryData {
             id: d.read(v, "DirectoryData.id")?,
             topics: d.read(v, "DirectoryData.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.id, v, "DirectoryData.id");
         e.write(&self.topics, v, "DirectoryData.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -88,14 +88,14 @@ impl Wire for TopicData {
             topic_id: d.read(v, "TopicData.topic_id")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicData.topic_id");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -114,13 +114,13 @@ impl Wire for PartitionData {
         let this = Self {
             partition_index: d.read(v, "PartitionData.partition_index")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "PartitionData.partition_index");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

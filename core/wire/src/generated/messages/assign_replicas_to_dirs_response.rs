@@ -21,7 +21,7 @@ impl Wire for AssignReplicasToDirsResponse {
             error_code: d.read(v, "AssignReplicasToDirsResponse.error_code")?,
             directories: d.read(v, "AssignReplicasToDirsResponse.directories")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for AssignReplicasToDirsResponse {
         e.write(&self.throttle_time_ms, v, "AssignReplicasToDirsResponse.throttle_time_ms");
         e.write(&self.error_code, v, "AssignReplicasToDirsResponse.error_code");
         e.write(&self.directories, v, "AssignReplicasToDirsResponse.directories");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for DirectoryData {
             id: d.read(v, "DirectoryData.id")?,
             topics: d.read(v, "DirectoryData.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.id, v, "DirectoryData.id");
         e.write(&self.topics, v, "DirectoryData.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -78,14 +78,14 @@ impl Wire for TopicData {
             topic_id: d.read(v, "TopicData.topic_id")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicData.topic_id");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -106,14 +106,14 @@ impl Wire for PartitionData {
             partition_index: d.read(v, "PartitionData.partition_index")?,
             error_code: d.read(v, "PartitionData.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "PartitionData.partition_index");
         e.write(&self.error_code, v, "PartitionData.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -37,7 +37,7 @@ impl Wire for BeginQuorumEpochRequest {
             topics: d.read(v, "BeginQuorumEpochRequest.topics")?,
             leader_endpoints: if v.number >= 1 { d.read(v, "BeginQuorumEpochRequest.leader_endpoints")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for BeginQuorumEpochRequest {
         if v.number >= 1 { e.write(&self.voter_id, v, "BeginQuorumEpochRequest.voter_id"); }
         e.write(&self.topics, v, "BeginQuorumEpochRequest.topics");
         if v.number >= 1 { e.write(&self.leader_endpoints, v, "BeginQuorumEpochRequest.leader_endpoints"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -69,7 +69,7 @@ impl Wire for LeaderEndpoint {
             host: d.read(v, "LeaderEndpoint.host")?,
             port: d.read(v, "LeaderEndpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -77,7 +77,7 @@ impl Wire for LeaderEndpoint {
         e.write(&self.name, v, "LeaderEndpoint.name");
         e.write(&self.host, v, "LeaderEndpoint.host");
         e.write(&self.port, v, "LeaderEndpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -101,14 +101,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -136,7 +136,7 @@ impl Wire for PartitionData {
             leader_id: d.read(v, "PartitionData.leader_id")?,
             leader_epoch: d.read(v, "PartitionData.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -145,7 +145,7 @@ impl Wire for PartitionData {
         if v.number >= 1 { e.write(&self.voter_directory_id, v, "PartitionData.voter_directory_id"); }
         e.write(&self.leader_id, v, "PartitionData.leader_id");
         e.write(&self.leader_epoch, v, "PartitionData.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -37,7 +37,7 @@ impl Wire for BrokerHeartbeatResponse {
             is_fenced: d.read(v, "BrokerHeartbeatResponse.is_fenced")?,
             should_shut_down: d.read(v, "BrokerHeartbeatResponse.should_shut_down")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for BrokerHeartbeatResponse {
         e.write(&self.is_caught_up, v, "BrokerHeartbeatResponse.is_caught_up");
         e.write(&self.is_fenced, v, "BrokerHeartbeatResponse.is_fenced");
         e.write(&self.should_shut_down, v, "BrokerHeartbeatResponse.should_shut_down");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -107,7 +107,7 @@ impl Wire for Feature {
             min_supported_version: d.read(v, "Feature.min_supported_version")?,
             max_supported_version: d.read(v, "Feature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -115,7 +115,7 @@ impl Wire for Feature {
         e.write(&self.name, v, "Feature.name");
         e.write(&self.min_supported_version, v, "Feature.min_supported_version");
         e.write(&self.max_supported_version, v, "Feature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -140,7 +140,7 @@ impl Wire for Listener {
             port: d.read(v, "Listener.port")?,
             security_protocol: d.read(v, "Listener.security_protocol")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -149,7 +149,7 @@ impl Wire for Listener {
         e.write(&self.host, v, "Listener.host");
         e.write(&self.port, v, "Listener.port");
         e.write(&self.security_protocol, v, "Listener.security_protocol");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for BrokerRegistrationResponse {
             error_code: d.read(v, "BrokerRegistrationResponse.error_code")?,
             broker_epoch: d.read(v, "BrokerRegistrationResponse.broker_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for BrokerRegistrationResponse {
         e.write(&self.throttle_time_ms, v, "BrokerRegistrationResponse.throttle_time_ms");
         e.write(&self.error_code, v, "BrokerRegistrationResponse.error_code");
         e.write(&self.broker_epoch, v, "BrokerRegistrationResponse.broker_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

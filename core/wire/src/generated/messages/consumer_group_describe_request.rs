@@ -19,14 +19,14 @@ impl Wire for ConsumerGroupDescribeRequest {
             group_ids: d.read(v, "ConsumerGroupDescribeRequest.group_ids")?,
             include_authorized_operations: d.read(v, "ConsumerGroupDescribeRequest.include_authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_ids, v, "ConsumerGroupDescribeRequest.group_ids");
         e.write(&self.include_authorized_operations, v, "ConsumerGroupDescribeRequest.include_authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for ConsumerGroupDescribeResponse {
             throttle_time_ms: d.read(v, "ConsumerGroupDescribeResponse.throttle_time_ms")?,
             groups: d.read(v, "ConsumerGroupDescribeResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "ConsumerGroupDescribeResponse.throttle_time_ms");
         e.write(&self.groups, v, "ConsumerGroupDescribeResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,7 +77,7 @@ impl Wire for DescribedGroup {
             members: d.read(v, "DescribedGroup.members")?,
             authorized_operations: d.read(v, "DescribedGroup.authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for DescribedGroup {
         e.write(&self.assignor_name, v, "DescribedGroup.assignor_name");
         e.write(&self.members, v, "DescribedGroup.members");
         e.write(&self.authorized_operations, v, "DescribedGroup.authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -151,7 +151,7 @@ impl Wire for Member {
             target_assignment: d.read(v, "Member.target_assignment")?,
             member_type: if v.number >= 1 { d.read(v, "Member.member_type")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -167,7 +167,7 @@ impl Wire for Member {
         e.write(&self.assignment, v, "Member.assignment");
         e.write(&self.target_assignment, v, "Member.target_assignment");
         if v.number >= 1 { e.write(&self.member_type, v, "Member.member_type"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -186,13 +186,13 @@ impl Wire for Assignment {
         let this = Self {
             topic_partitions: d.read(v, "Assignment.topic_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_partitions, v, "Assignment.topic_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -215,7 +215,7 @@ impl Wire for TopicPartitions {
             topic_name: d.read(v, "TopicPartitions.topic_name")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -223,7 +223,7 @@ impl Wire for TopicPartitions {
         e.write(&self.topic_id, v, "TopicPartitions.topic_id");
         e.write(&self.topic_name, v, "TopicPartitions.topic_name");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

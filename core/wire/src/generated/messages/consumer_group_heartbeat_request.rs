@@ -55,7 +55,7 @@ impl Wire for ConsumerGroupHeartbeatRequest {
             server_assignor: d.read(v, "ConsumerGroupHeartbeatRequest.server_assignor")?,
             topic_partitions: d.read(v, "ConsumerGroupHeartbeatRequest.topic_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -70,7 +70,7 @@ impl Wire for ConsumerGroupHeartbeatRequest {
         if v.number >= 1 { e.write(&self.subscribed_topic_regex, v, "ConsumerGroupHeartbeatRequest.subscribed_topic_regex"); } else { e.absent(self.subscribed_topic_regex.is_some(), "ConsumerGroupHeartbeatRequest.subscribed_topic_regex"); }
         e.write(&self.server_assignor, v, "ConsumerGroupHeartbeatRequest.server_assignor");
         e.write(&self.topic_partitions, v, "ConsumerGroupHeartbeatRequest.topic_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -91,14 +91,14 @@ impl Wire for TopicPartitions {
             topic_id: d.read(v, "TopicPartitions.topic_id")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicPartitions.topic_id");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

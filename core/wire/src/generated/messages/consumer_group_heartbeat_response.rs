@@ -29,7 +29,7 @@ impl Wire for ConsumerGroupHeartbeatResponse {
             heartbeat_interval_ms: d.read(v, "ConsumerGroupHeartbeatResponse.heartbeat_interval_ms")?,
             assignment: d.read(v, "ConsumerGroupHeartbeatResponse.assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -41,7 +41,7 @@ impl Wire for ConsumerGroupHeartbeatResponse {
         e.write(&self.member_epoch, v, "ConsumerGroupHeartbeatResponse.member_epoch");
         e.write(&self.heartbeat_interval_ms, v, "ConsumerGroupHeartbeatResponse.heartbeat_interval_ms");
         e.write(&self.assignment, v, "ConsumerGroupHeartbeatResponse.assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -60,13 +60,13 @@ impl Wire for Assignment {
         let this = Self {
             topic_partitions: d.read(v, "Assignment.topic_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_partitions, v, "Assignment.topic_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -89,14 +89,14 @@ impl Wire for TopicPartitions {
             topic_id: d.read(v, "TopicPartitions.topic_id")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "TopicPartitions.topic_id");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

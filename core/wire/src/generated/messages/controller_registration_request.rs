@@ -25,7 +25,7 @@ impl Wire for ControllerRegistrationRequest {
             listeners: d.read(v, "ControllerRegistrationRequest.listeners")?,
             features: d.read(v, "ControllerRegistrationRequest.features")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for ControllerRegistrationRequest {
         e.write(&self.zk_migration_ready, v, "ControllerRegistrationRequest.zk_migration_ready");
         e.write(&self.listeners, v, "ControllerRegistrationRequest.listeners");
         e.write(&self.features, v, "ControllerRegistrationRequest.features");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -58,7 +58,7 @@ impl Wire for Feature {
             min_supported_version: d.read(v, "Feature.min_supported_version")?,
             max_supported_version: d.read(v, "Feature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -66,7 +66,7 @@ impl Wire for Feature {
         e.write(&self.name, v, "Feature.name");
         e.write(&self.min_supported_version, v, "Feature.min_supported_version");
         e.write(&self.max_supported_version, v, "Feature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -91,7 +91,7 @@ impl Wire for Listener {
             port: d.read(v, "Listener.port")?,
             security_protocol: d.read(v, "Listener.security_protocol")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for Listener {
         e.write(&self.host, v, "Listener.host");
         e.write(&self.port, v, "Listener.port");
         e.write(&self.security_protocol, v, "Listener.security_protocol");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

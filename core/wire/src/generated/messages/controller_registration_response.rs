@@ -31,7 +31,7 @@ impl Wire for ControllerRegistrationResponse {
             error_code: d.read(v, "ControllerRegistrationResponse.error_code")?,
             error_message: d.read(v, "ControllerRegistrationResponse.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for ControllerRegistrationResponse {
         e.write(&self.throttle_time_ms, v, "ControllerRegistrationResponse.throttle_time_ms");
         e.write(&self.error_code, v, "ControllerRegistrationResponse.error_code");
         e.write(&self.error_message, v, "ControllerRegistrationResponse.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -20,13 +20,13 @@ impl Wire for CreateAclsRequest {
         let this = Self {
             creations: d.read(v, "CreateAclsRequest.creations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.creations, v, "CreateAclsRequest.creations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -74,7 +74,7 @@ impl Wire for AclCreation {
             operation: d.read(v, "AclCreation.operation")?,
             permission_type: d.read(v, "AclCreation.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -86,7 +86,7 @@ impl Wire for AclCreation {
         e.write(&self.host, v, "AclCreation.host");
         e.write(&self.operation, v, "AclCreation.operation");
         e.write(&self.permission_type, v, "AclCreation.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

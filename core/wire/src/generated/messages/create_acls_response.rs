@@ -22,14 +22,14 @@ impl Wire for CreateAclsResponse {
             throttle_time_ms: d.read(v, "CreateAclsResponse.throttle_time_ms")?,
             results: d.read(v, "CreateAclsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "CreateAclsResponse.throttle_time_ms");
         e.write(&self.results, v, "CreateAclsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -59,14 +59,14 @@ impl Wire for AclCreationResult {
             error_code: d.read(v, "AclCreationResult.error_code")?,
             error_message: d.read(v, "AclCreationResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.error_code, v, "AclCreationResult.error_code");
         e.write(&self.error_message, v, "AclCreationResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -38,7 +38,7 @@ impl Wire for CreateDelegationTokenRequest {
             renewers: d.read(v, "CreateDelegationTokenRequest.renewers")?,
             max_lifetime_ms: d.read(v, "CreateDelegationTokenRequest.max_lifetime_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for CreateDelegationTokenRequest {
         if v.number >= 3 { e.write(&self.owner_principal_name, v, "CreateDelegationTokenRequest.owner_principal_name"); } else { e.absent(self.owner_principal_name.as_ref().is_none_or(|x| !x.is_empty()), "CreateDelegationTokenRequest.owner_principal_name"); }
         e.write(&self.renewers, v, "CreateDelegationTokenRequest.renewers");
         e.write(&self.max_lifetime_ms, v, "CreateDelegationTokenRequest.max_lifetime_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -71,14 +71,14 @@ impl Wire for CreatableRenewers {
             principal_type: d.read(v, "CreatableRenewers.principal_type")?,
             principal_name: d.read(v, "CreatableRenewers.principal_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.principal_type, v, "CreatableRenewers.principal_type");
         e.write(&self.principal_name, v, "CreatableRenewers.principal_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

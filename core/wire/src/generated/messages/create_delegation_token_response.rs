@@ -41,7 +41,7 @@ impl Wire for CreateDelegationTokenResponse {
             hmac: d.read(v, "CreateDelegationTokenResponse.hmac")?,
             throttle_time_ms: d.read(v, "CreateDelegationTokenResponse.throttle_time_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -57,7 +57,7 @@ impl Wire for CreateDelegationTokenResponse {
         e.write(&self.token_id, v, "CreateDelegationTokenResponse.token_id");
         e.write(&self.hmac, v, "CreateDelegationTokenResponse.hmac");
         e.write(&self.throttle_time_ms, v, "CreateDelegationTokenResponse.throttle_time_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

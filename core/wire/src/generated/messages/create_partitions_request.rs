@@ -24,7 +24,7 @@ impl Wire for CreatePartitionsRequest {
             timeout_ms: d.read(v, "CreatePartitionsRequest.timeout_ms")?,
             validate_only: d.read(v, "CreatePartitionsRequest.validate_only")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for CreatePartitionsRequest {
         e.write(&self.topics, v, "CreatePartitionsRequest.topics");
         e.write(&self.timeout_ms, v, "CreatePartitionsRequest.timeout_ms");
         e.write(&self.validate_only, v, "CreatePartitionsRequest.validate_only");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -68,7 +68,7 @@ impl Wire for CreatePartitionsTopic {
             count: d.read(v, "CreatePartitionsTopic.count")?,
             assignments: d.read(v, "CreatePartitionsTopic.assignments")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -76,7 +76,7 @@ impl Wire for CreatePartitionsTopic {
         e.write(&self.name, v, "CreatePartitionsTopic.name");
         e.write(&self.count, v, "CreatePartitionsTopic.count");
         e.write(&self.assignments, v, "CreatePartitionsTopic.assignments");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -98,13 +98,13 @@ impl Wire for CreatePartitionsAssignment {
         let this = Self {
             broker_ids: d.read(v, "CreatePartitionsAssignment.broker_ids")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.broker_ids, v, "CreatePartitionsAssignment.broker_ids");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for CreatePartitionsResponse {
             throttle_time_ms: d.read(v, "CreatePartitionsResponse.throttle_time_ms")?,
             results: d.read(v, "CreatePartitionsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "CreatePartitionsResponse.throttle_time_ms");
         e.write(&self.results, v, "CreatePartitionsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for CreatePartitionsTopicResult {
             error_code: d.read(v, "CreatePartitionsTopicResult.error_code")?,
             error_message: d.read(v, "CreatePartitionsTopicResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for CreatePartitionsTopicResult {
         e.write(&self.name, v, "CreatePartitionsTopicResult.name");
         e.write(&self.error_code, v, "CreatePartitionsTopicResult.error_code");
         e.write(&self.error_message, v, "CreatePartitionsTopicResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -34,7 +34,7 @@ impl Wire for CreateTopicsRequest {
             timeout_ms: d.read(v, "CreateTopicsRequest.timeout_ms")?,
             validate_only: d.read(v, "CreateTopicsRequest.validate_only")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -42,7 +42,7 @@ impl Wire for CreateTopicsRequest {
         e.write(&self.topics, v, "CreateTopicsRequest.topics");
         e.write(&self.timeout_ms, v, "CreateTopicsRequest.timeout_ms");
         e.write(&self.validate_only, v, "CreateTopicsRequest.validate_only");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -72,7 +72,7 @@ impl Wire for CreatableTopic {
             assignments: d.read(v, "CreatableTopic.assignments")?,
             configs: d.read(v, "CreatableTopic.configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -82,7 +82,7 @@ impl Wire for CreatableTopic {
         e.write(&self.replication_factor, v, "CreatableTopic.replication_factor");
         e.write(&self.assignments, v, "CreatableTopic.assignments");
         e.write(&self.configs, v, "CreatableTopic.configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -115,14 +115,14 @@ impl Wire for CreatableTopicConfig {
             name: d.read(v, "CreatableTopicConfig.name")?,
             value: d.read(v, "CreatableTopicConfig.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "CreatableTopicConfig.name");
         e.write(&self.value, v, "CreatableTopicConfig.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -146,14 +146,14 @@ impl Wire for CreatableReplicaAssignment {
             partition_index: d.read(v, "CreatableReplicaAssignment.partition_index")?,
             broker_ids: d.read(v, "CreatableReplicaAssignment.broker_ids")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "CreatableReplicaAssignment.partition_index");
         e.write(&self.broker_ids, v, "CreatableReplicaAssignment.broker_ids");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for CreateTopicsResponse {
             throttle_time_ms: d.read(v, "CreateTopicsResponse.throttle_time_ms")?,
             topics: d.read(v, "CreateTopicsResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "CreateTopicsResponse.throttle_time_ms");
         e.write(&self.topics, v, "CreateTopicsResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -140,7 +140,7 @@ impl Wire for CreatableTopicConfigs {
             config_source: d.read(v, "CreatableTopicConfigs.config_source")?,
             is_sensitive: d.read(v, "CreatableTopicConfigs.is_sensitive")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -150,7 +150,7 @@ impl Wire for CreatableTopicConfigs {
         e.write(&self.read_only, v, "CreatableTopicConfigs.read_only");
         e.write(&self.config_source, v, "CreatableTopicConfigs.config_source");
         e.write(&self.is_sensitive, v, "CreatableTopicConfigs.is_sensitive");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -21,7 +21,7 @@ impl Wire for DefaultPrincipalData {
             name: d.read(v, "DefaultPrincipalData.name")?,
             token_authenticated: d.read(v, "DefaultPrincipalData.token_authenticated")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for DefaultPrincipalData {
         e.write(&self.r#type, v, "DefaultPrincipalData.type");
         e.write(&self.name, v, "DefaultPrincipalData.name");
         e.write(&self.token_authenticated, v, "DefaultPrincipalData.token_authenticated");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

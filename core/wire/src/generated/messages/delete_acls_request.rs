@@ -20,13 +20,13 @@ impl Wire for DeleteAclsRequest {
         let this = Self {
             filters: d.read(v, "DeleteAclsRequest.filters")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.filters, v, "DeleteAclsRequest.filters");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -74,7 +74,7 @@ impl Wire for DeleteAclsFilter {
             operation: d.read(v, "DeleteAclsFilter.operation")?,
             permission_type: d.read(v, "DeleteAclsFilter.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -86,7 +86,7 @@ impl Wire for DeleteAclsFilter {
         e.write(&self.host_filter, v, "DeleteAclsFilter.host_filter");
         e.write(&self.operation, v, "DeleteAclsFilter.operation");
         e.write(&self.permission_type, v, "DeleteAclsFilter.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for DeleteAclsResponse {
             throttle_time_ms: d.read(v, "DeleteAclsResponse.throttle_time_ms")?,
             filter_results: d.read(v, "DeleteAclsResponse.filter_results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DeleteAclsResponse.throttle_time_ms");
         e.write(&self.filter_results, v, "DeleteAclsResponse.filter_results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -65,7 +65,7 @@ impl Wire for DeleteAclsFilterResult {
             error_message: d.read(v, "DeleteAclsFilterResult.error_message")?,
             matching_acls: d.read(v, "DeleteAclsFilterResult.matching_acls")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -73,7 +73,7 @@ impl Wire for DeleteAclsFilterResult {
         e.write(&self.error_code, v, "DeleteAclsFilterResult.error_code");
         e.write(&self.error_message, v, "DeleteAclsFilterResult.error_message");
         e.write(&self.matching_acls, v, "DeleteAclsFilterResult.matching_acls");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -127,7 +127,7 @@ impl Wire for DeleteAclsMatchingAcl {
             operation: d.read(v, "DeleteAclsMatchingAcl.operation")?,
             permission_type: d.read(v, "DeleteAclsMatchingAcl.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -141,7 +141,7 @@ impl Wire for DeleteAclsMatchingAcl {
         e.write(&self.host, v, "DeleteAclsMatchingAcl.host");
         e.write(&self.operation, v, "DeleteAclsMatchingAcl.operation");
         e.write(&self.permission_type, v, "DeleteAclsMatchingAcl.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -20,13 +20,13 @@ impl Wire for DeleteGroupsRequest {
         let this = Self {
             groups_names: d.read(v, "DeleteGroupsRequest.groups_names")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.groups_names, v, "DeleteGroupsRequest.groups_names");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

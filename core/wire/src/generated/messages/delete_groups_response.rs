@@ -22,14 +22,14 @@ impl Wire for DeleteGroupsResponse {
             throttle_time_ms: d.read(v, "DeleteGroupsResponse.throttle_time_ms")?,
             results: d.read(v, "DeleteGroupsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DeleteGroupsResponse.throttle_time_ms");
         e.write(&self.results, v, "DeleteGroupsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for DeletableGroupResult {
             group_id: d.read(v, "DeletableGroupResult.group_id")?,
             error_code: d.read(v, "DeletableGroupResult.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "DeletableGroupResult.group_id");
         e.write(&self.error_code, v, "DeletableGroupResult.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

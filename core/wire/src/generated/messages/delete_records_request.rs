@@ -22,14 +22,14 @@ impl Wire for DeleteRecordsRequest {
             topics: d.read(v, "DeleteRecordsRequest.topics")?,
             timeout_ms: d.read(v, "DeleteRecordsRequest.timeout_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topics, v, "DeleteRecordsRequest.topics");
         e.write(&self.timeout_ms, v, "DeleteRecordsRequest.timeout_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for DeleteRecordsTopic {
             name: d.read(v, "DeleteRecordsTopic.name")?,
             partitions: d.read(v, "DeleteRecordsTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "DeleteRecordsTopic.name");
         e.write(&self.partitions, v, "DeleteRecordsTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -84,14 +84,14 @@ impl Wire for DeleteRecordsPartition {
             partition_index: d.read(v, "DeleteRecordsPartition.partition_index")?,
             offset: d.read(v, "DeleteRecordsPartition.offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "DeleteRecordsPartition.partition_index");
         e.write(&self.offset, v, "DeleteRecordsPartition.offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

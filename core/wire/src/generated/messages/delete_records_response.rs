@@ -22,14 +22,14 @@ impl Wire for DeleteRecordsResponse {
             throttle_time_ms: d.read(v, "DeleteRecordsResponse.throttle_time_ms")?,
             topics: d.read(v, "DeleteRecordsResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DeleteRecordsResponse.throttle_time_ms");
         e.write(&self.topics, v, "DeleteRecordsResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for DeleteRecordsTopicResult {
             name: d.read(v, "DeleteRecordsTopicResult.name")?,
             partitions: d.read(v, "DeleteRecordsTopicResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "DeleteRecordsTopicResult.name");
         e.write(&self.partitions, v, "DeleteRecordsTopicResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -86,7 +86,7 @@ impl Wire for DeleteRecordsPartitionResult {
             low_watermark: d.read(v, "DeleteRecordsPartitionResult.low_watermark")?,
             error_code: d.read(v, "DeleteRecordsPartitionResult.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -94,7 +94,7 @@ impl Wire for DeleteRecordsPartitionResult {
         e.write(&self.partition_index, v, "DeleteRecordsPartitionResult.partition_index");
         e.write(&self.low_watermark, v, "DeleteRecordsPartitionResult.low_watermark");
         e.write(&self.error_code, v, "DeleteRecordsPartitionResult.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

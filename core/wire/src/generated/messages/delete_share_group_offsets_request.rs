@@ -19,14 +19,14 @@ impl Wire for DeleteShareGroupOffsetsRequest {
             group_id: d.read(v, "DeleteShareGroupOffsetsRequest.group_id")?,
             topics: d.read(v, "DeleteShareGroupOffsetsRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "DeleteShareGroupOffsetsRequest.group_id");
         e.write(&self.topics, v, "DeleteShareGroupOffsetsRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -45,13 +45,13 @@ impl Wire for DeleteShareGroupOffsetsRequestTopic {
         let this = Self {
             topic_name: d.read(v, "DeleteShareGroupOffsetsRequestTopic.topic_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "DeleteShareGroupOffsetsRequestTopic.topic_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

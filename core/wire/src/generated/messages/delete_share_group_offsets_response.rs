@@ -23,7 +23,7 @@ impl Wire for DeleteShareGroupOffsetsResponse {
             error_message: d.read(v, "DeleteShareGroupOffsetsResponse.error_message")?,
             responses: d.read(v, "DeleteShareGroupOffsetsResponse.responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for DeleteShareGroupOffsetsResponse {
         e.write(&self.error_code, v, "DeleteShareGroupOffsetsResponse.error_code");
         e.write(&self.error_message, v, "DeleteShareGroupOffsetsResponse.error_message");
         e.write(&self.responses, v, "DeleteShareGroupOffsetsResponse.responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -57,7 +57,7 @@ impl Wire for DeleteShareGroupOffsetsResponseTopic {
             error_code: d.read(v, "DeleteShareGroupOffsetsResponseTopic.error_code")?,
             error_message: d.read(v, "DeleteShareGroupOffsetsResponseTopic.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -66,7 +66,7 @@ impl Wire for DeleteShareGroupOffsetsResponseTopic {
         e.write(&self.topic_id, v, "DeleteShareGroupOffsetsResponseTopic.topic_id");
         e.write(&self.error_code, v, "DeleteShareGroupOffsetsResponseTopic.error_code");
         e.write(&self.error_message, v, "DeleteShareGroupOffsetsResponseTopic.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for DeleteShareGroupStateRequest {
             group_id: d.read(v, "DeleteShareGroupStateRequest.group_id")?,
             topics: d.read(v, "DeleteShareGroupStateRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "DeleteShareGroupStateRequest.group_id");
         e.write(&self.topics, v, "DeleteShareGroupStateRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for DeleteStateData {
             topic_id: d.read(v, "DeleteStateData.topic_id")?,
             partitions: d.read(v, "DeleteStateData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "DeleteStateData.topic_id");
         e.write(&self.partitions, v, "DeleteStateData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -73,13 +73,13 @@ impl Wire for PartitionData {
         let this = Self {
             partition: d.read(v, "PartitionData.partition")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition, v, "PartitionData.partition");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

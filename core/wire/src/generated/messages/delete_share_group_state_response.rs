@@ -17,13 +17,13 @@ impl Wire for DeleteShareGroupStateResponse {
         let this = Self {
             results: d.read(v, "DeleteShareGroupStateResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.results, v, "DeleteShareGroupStateResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for DeleteStateResult {
             topic_id: d.read(v, "DeleteStateResult.topic_id")?,
             partitions: d.read(v, "DeleteStateResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "DeleteStateResult.topic_id");
         e.write(&self.partitions, v, "DeleteStateResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -74,7 +74,7 @@ impl Wire for PartitionResult {
             error_code: d.read(v, "PartitionResult.error_code")?,
             error_message: d.read(v, "PartitionResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -82,7 +82,7 @@ impl Wire for PartitionResult {
         e.write(&self.partition, v, "PartitionResult.partition");
         e.write(&self.error_code, v, "PartitionResult.error_code");
         e.write(&self.error_message, v, "PartitionResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

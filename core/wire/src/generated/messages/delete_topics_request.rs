@@ -24,7 +24,7 @@ impl Wire for DeleteTopicsRequest {
             topic_names: if v.number <= 5 { d.read(v, "DeleteTopicsRequest.topic_names")? } else { Vec::new() },
             timeout_ms: d.read(v, "DeleteTopicsRequest.timeout_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for DeleteTopicsRequest {
         if v.number >= 6 { e.write(&self.topics, v, "DeleteTopicsRequest.topics"); } else { e.absent(!self.topics.is_empty(), "DeleteTopicsRequest.topics"); }
         if v.number <= 5 { e.write(&self.topic_names, v, "DeleteTopicsRequest.topic_names"); }
         e.write(&self.timeout_ms, v, "DeleteTopicsRequest.timeout_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for DeleteTopicState {
             name: d.read(v, "DeleteTopicState.name")?,
             topic_id: d.read(v, "DeleteTopicState.topic_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "DeleteTopicState.name");
         e.write(&self.topic_id, v, "DeleteTopicState.topic_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for DeleteTopicsResponse {
             throttle_time_ms: d.read(v, "DeleteTopicsResponse.throttle_time_ms")?,
             responses: d.read(v, "DeleteTopicsResponse.responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DeleteTopicsResponse.throttle_time_ms");
         e.write(&self.responses, v, "DeleteTopicsResponse.responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -69,7 +69,7 @@ impl Wire for DeletableTopicResult {
             error_code: d.read(v, "DeletableTopicResult.error_code")?,
             error_message: if v.number >= 5 { d.read(v, "DeletableTopicResult.error_message")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -78,7 +78,7 @@ impl Wire for DeletableTopicResult {
         if v.number >= 6 { e.write(&self.topic_id, v, "DeletableTopicResult.topic_id"); }
         e.write(&self.error_code, v, "DeletableTopicResult.error_code");
         if v.number >= 5 { e.write(&self.error_message, v, "DeletableTopicResult.error_message"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

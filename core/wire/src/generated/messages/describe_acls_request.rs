@@ -46,7 +46,7 @@ impl Wire for DescribeAclsRequest {
             operation: d.read(v, "DescribeAclsRequest.operation")?,
             permission_type: d.read(v, "DescribeAclsRequest.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -58,7 +58,7 @@ impl Wire for DescribeAclsRequest {
         e.write(&self.host_filter, v, "DescribeAclsRequest.host_filter");
         e.write(&self.operation, v, "DescribeAclsRequest.operation");
         e.write(&self.permission_type, v, "DescribeAclsRequest.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -37,7 +37,7 @@ impl Wire for DescribeAclsResponse {
             error_message: d.read(v, "DescribeAclsResponse.error_message")?,
             resources: d.read(v, "DescribeAclsResponse.resources")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for DescribeAclsResponse {
         e.write(&self.error_code, v, "DescribeAclsResponse.error_code");
         e.write(&self.error_message, v, "DescribeAclsResponse.error_message");
         e.write(&self.resources, v, "DescribeAclsResponse.resources");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -85,7 +85,7 @@ impl Wire for DescribeAclsResource {
             pattern_type: d.read(v, "DescribeAclsResource.pattern_type")?,
             acls: d.read(v, "DescribeAclsResource.acls")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -94,7 +94,7 @@ impl Wire for DescribeAclsResource {
         e.write(&self.resource_name, v, "DescribeAclsResource.resource_name");
         e.write(&self.pattern_type, v, "DescribeAclsResource.pattern_type");
         e.write(&self.acls, v, "DescribeAclsResource.acls");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -122,7 +122,7 @@ impl Wire for AclDescription {
             operation: d.read(v, "AclDescription.operation")?,
             permission_type: d.read(v, "AclDescription.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -131,7 +131,7 @@ impl Wire for AclDescription {
         e.write(&self.host, v, "AclDescription.host");
         e.write(&self.operation, v, "AclDescription.operation");
         e.write(&self.permission_type, v, "AclDescription.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for DescribeClientQuotasRequest {
             components: d.read(v, "DescribeClientQuotasRequest.components")?,
             strict: d.read(v, "DescribeClientQuotasRequest.strict")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.components, v, "DescribeClientQuotasRequest.components");
         e.write(&self.strict, v, "DescribeClientQuotasRequest.strict");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -65,7 +65,7 @@ impl Wire for ComponentData {
             match_type: d.read(v, "ComponentData.match_type")?,
             r#match: d.read(v, "ComponentData.match")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -73,7 +73,7 @@ impl Wire for ComponentData {
         e.write(&self.entity_type, v, "ComponentData.entity_type");
         e.write(&self.match_type, v, "ComponentData.match_type");
         e.write(&self.r#match, v, "ComponentData.match");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

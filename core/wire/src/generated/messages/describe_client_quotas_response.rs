@@ -37,7 +37,7 @@ impl Wire for DescribeClientQuotasResponse {
             error_message: d.read(v, "DescribeClientQuotasResponse.error_message")?,
             entries: d.read(v, "DescribeClientQuotasResponse.entries")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for DescribeClientQuotasResponse {
         e.write(&self.error_code, v, "DescribeClientQuotasResponse.error_code");
         e.write(&self.error_message, v, "DescribeClientQuotasResponse.error_message");
         e.write(&self.entries, v, "DescribeClientQuotasResponse.entries");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -70,14 +70,14 @@ impl Wire for EntryData {
             entity: d.read(v, "EntryData.entity")?,
             values: d.read(v, "EntryData.values")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity, v, "EntryData.entity");
         e.write(&self.values, v, "EntryData.values");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -98,14 +98,14 @@ impl Wire for ValueData {
             key: d.read(v, "ValueData.key")?,
             value: d.read(v, "ValueData.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "ValueData.key");
         e.write(&self.value, v, "ValueData.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -138,14 +138,14 @@ impl Wire for EntityData {
             entity_type: d.read(v, "EntityData.entity_type")?,
             entity_name: d.read(v, "EntityData.entity_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity_type, v, "EntityData.entity_type");
         e.write(&self.entity_name, v, "EntityData.entity_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

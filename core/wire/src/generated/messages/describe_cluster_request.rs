@@ -35,7 +35,7 @@ impl Wire for DescribeClusterRequest {
             endpoint_type: if v.number >= 1 { d.read(v, "DescribeClusterRequest.endpoint_type")? } else { 1 },
             include_fenced_brokers: if v.number >= 2 { d.read(v, "DescribeClusterRequest.include_fenced_brokers")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for DescribeClusterRequest {
         e.write(&self.include_cluster_authorized_operations, v, "DescribeClusterRequest.include_cluster_authorized_operations");
         if v.number >= 1 { e.write(&self.endpoint_type, v, "DescribeClusterRequest.endpoint_type"); } else { e.absent(self.endpoint_type != 1, "DescribeClusterRequest.endpoint_type"); }
         if v.number >= 2 { e.write(&self.include_fenced_brokers, v, "DescribeClusterRequest.include_fenced_brokers"); } else { e.absent(self.include_fenced_brokers, "DescribeClusterRequest.include_fenced_brokers"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -49,7 +49,7 @@ impl Wire for DescribeClusterResponse {
             brokers: d.read(v, "DescribeClusterResponse.brokers")?,
             cluster_authorized_operations: d.read(v, "DescribeClusterResponse.cluster_authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -62,7 +62,7 @@ impl Wire for DescribeClusterResponse {
         e.write(&self.controller_id, v, "DescribeClusterResponse.controller_id");
         e.write(&self.brokers, v, "DescribeClusterResponse.brokers");
         e.write(&self.cluster_authorized_operations, v, "DescribeClusterResponse.cluster_authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -92,7 +92,7 @@ impl Wire for DescribeClusterBroker {
             rack: d.read(v, "DescribeClusterBroker.rack")?,
             is_fenced: if v.number >= 2 { d.read(v, "DescribeClusterBroker.is_fenced")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -102,7 +102,7 @@ impl Wire for DescribeClusterBroker {
         e.write(&self.port, v, "DescribeClusterBroker.port");
         e.write(&self.rack, v, "DescribeClusterBroker.rack");
         if v.number >= 2 { e.write(&self.is_fenced, v, "DescribeClusterBroker.is_fenced"); } else { e.absent(self.is_fenced, "DescribeClusterBroker.is_fenced"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -25,7 +25,7 @@ impl Wire for DescribeConfigsRequest {
             include_synonyms: d.read(v, "DescribeConfigsRequest.include_synonyms")?,
             include_documentation: if v.number >= 3 { d.read(v, "DescribeConfigsRequest.include_documentation")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -33,7 +33,7 @@ impl Wire for DescribeConfigsRequest {
         e.write(&self.resources, v, "DescribeConfigsRequest.resources");
         e.write(&self.include_synonyms, v, "DescribeConfigsRequest.include_synonyms");
         if v.number >= 3 { e.write(&self.include_documentation, v, "DescribeConfigsRequest.include_documentation"); } else { e.absent(self.include_documentation, "DescribeConfigsRequest.include_documentation"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -69,7 +69,7 @@ impl Wire for DescribeConfigsResource {
             resource_name: d.read(v, "DescribeConfigsResource.resource_name")?,
             configuration_keys: d.read(v, "DescribeConfigsResource.configuration_keys")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -77,7 +77,7 @@ impl Wire for DescribeConfigsResource {
         e.write(&self.resource_type, v, "DescribeConfigsResource.resource_type");
         e.write(&self.resource_name, v, "DescribeConfigsResource.resource_name");
         e.write(&self.configuration_keys, v, "DescribeConfigsResource.configuration_keys");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for DescribeConfigsResponse {
             throttle_time_ms: d.read(v, "DescribeConfigsResponse.throttle_time_ms")?,
             results: d.read(v, "DescribeConfigsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DescribeConfigsResponse.throttle_time_ms");
         e.write(&self.results, v, "DescribeConfigsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -71,7 +71,7 @@ impl Wire for DescribeConfigsResult {
             resource_name: d.read(v, "DescribeConfigsResult.resource_name")?,
             configs: d.read(v, "DescribeConfigsResult.configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -81,7 +81,7 @@ impl Wire for DescribeConfigsResult {
         e.write(&self.resource_type, v, "DescribeConfigsResult.resource_type");
         e.write(&self.resource_name, v, "DescribeConfigsResult.resource_name");
         e.write(&self.configs, v, "DescribeConfigsResult.configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -133,7 +133,7 @@ impl Wire for DescribeConfigsResourceResult {
             config_type: if v.number >= 3 { d.read(v, "DescribeConfigsResourceResult.config_type")? } else { 0 },
             documentation: if v.number >= 3 { d.read(v, "DescribeConfigsResourceResult.documentation")? } else { Some(Str::default()) },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -146,7 +146,7 @@ impl Wire for DescribeConfigsResourceResult {
         e.write(&self.synonyms, v, "DescribeConfigsResourceResult.synonyms");
         if v.number >= 3 { e.write(&self.config_type, v, "DescribeConfigsResourceResult.config_type"); }
         if v.number >= 3 { e.write(&self.documentation, v, "DescribeConfigsResourceResult.documentation"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -182,7 +182,7 @@ impl Wire for DescribeConfigsSynonym {
             value: d.read(v, "DescribeConfigsSynonym.value")?,
             source: d.read(v, "DescribeConfigsSynonym.source")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -190,7 +190,7 @@ impl Wire for DescribeConfigsSynonym {
         e.write(&self.name, v, "DescribeConfigsSynonym.name");
         e.write(&self.value, v, "DescribeConfigsSynonym.value");
         e.write(&self.source, v, "DescribeConfigsSynonym.source");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -28,13 +28,13 @@ impl Wire for DescribeDelegationTokenRequest {
         let this = Self {
             owners: d.read(v, "DescribeDelegationTokenRequest.owners")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.owners, v, "DescribeDelegationTokenRequest.owners");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -58,14 +58,14 @@ impl Wire for DescribeDelegationTokenOwner {
             principal_type: d.read(v, "DescribeDelegationTokenOwner.principal_type")?,
             principal_name: d.read(v, "DescribeDelegationTokenOwner.principal_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.principal_type, v, "DescribeDelegationTokenOwner.principal_type");
         e.write(&self.principal_name, v, "DescribeDelegationTokenOwner.principal_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -24,7 +24,7 @@ impl Wire for DescribeDelegationTokenResponse {
             tokens: d.read(v, "DescribeDelegationTokenResponse.tokens")?,
             throttle_time_ms: d.read(v, "DescribeDelegationTokenResponse.throttle_time_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for DescribeDelegationTokenResponse {
         e.write(&self.error_code, v, "DescribeDelegationTokenResponse.error_code");
         e.write(&self.tokens, v, "DescribeDelegationTokenResponse.tokens");
         e.write(&self.throttle_time_ms, v, "DescribeDelegationTokenResponse.throttle_time_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -73,7 +73,7 @@ impl Wire for DescribedDelegationToken {
             hmac: d.read(v, "DescribedDelegationToken.hmac")?,
             renewers: d.read(v, "DescribedDelegationToken.renewers")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -88,7 +88,7 @@ impl Wire for DescribedDelegationToken {
         e.write(&self.token_id, v, "DescribedDelegationToken.token_id");
         e.write(&self.hmac, v, "DescribedDelegationToken.hmac");
         e.write(&self.renewers, v, "DescribedDelegationToken.renewers");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -112,14 +112,14 @@ impl Wire for DescribedDelegationTokenRenewer {
             principal_type: d.read(v, "DescribedDelegationTokenRenewer.principal_type")?,
             principal_name: d.read(v, "DescribedDelegationTokenRenewer.principal_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.principal_type, v, "DescribedDelegationTokenRenewer.principal_type");
         e.write(&self.principal_name, v, "DescribedDelegationTokenRenewer.principal_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

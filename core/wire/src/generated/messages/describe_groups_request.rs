@@ -23,14 +23,14 @@ impl Wire for DescribeGroupsRequest {
             groups: d.read(v, "DescribeGroupsRequest.groups")?,
             include_authorized_operations: if v.number >= 3 { d.read(v, "DescribeGroupsRequest.include_authorized_operations")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.groups, v, "DescribeGroupsRequest.groups");
         if v.number >= 3 { e.write(&self.include_authorized_operations, v, "DescribeGroupsRequest.include_authorized_operations"); } else { e.absent(self.include_authorized_operations, "DescribeGroupsRequest.include_authorized_operations"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,14 +23,14 @@ impl Wire for DescribeGroupsResponse {
             throttle_time_ms: if v.number >= 1 { d.read(v, "DescribeGroupsResponse.throttle_time_ms")? } else { 0 },
             groups: d.read(v, "DescribeGroupsResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 1 { e.write(&self.throttle_time_ms, v, "DescribeGroupsResponse.throttle_time_ms"); }
         e.write(&self.groups, v, "DescribeGroupsResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -83,7 +83,7 @@ impl Wire for DescribedGroup {
             members: d.read(v, "DescribedGroup.members")?,
             authorized_operations: if v.number >= 3 { d.read(v, "DescribedGroup.authorized_operations")? } else { -2147483648 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -96,7 +96,7 @@ impl Wire for DescribedGroup {
         e.write(&self.protocol_data, v, "DescribedGroup.protocol_data");
         e.write(&self.members, v, "DescribedGroup.members");
         if v.number >= 3 { e.write(&self.authorized_operations, v, "DescribedGroup.authorized_operations"); } else { e.absent(self.authorized_operations != -2147483648, "DescribedGroup.authorized_operations"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -129,7 +129,7 @@ impl Wire for DescribedGroupMember {
             member_metadata: d.read(v, "DescribedGroupMember.member_metadata")?,
             member_assignment: d.read(v, "DescribedGroupMember.member_assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -140,7 +140,7 @@ impl Wire for DescribedGroupMember {
         e.write(&self.client_host, v, "DescribedGroupMember.client_host");
         e.write(&self.member_metadata, v, "DescribedGroupMember.member_metadata");
         e.write(&self.member_assignment, v, "DescribedGroupMember.member_assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -28,13 +28,13 @@ impl Wire for DescribeLogDirsRequest {
         let this = Self {
             topics: d.read(v, "DescribeLogDirsRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topics, v, "DescribeLogDirsRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -58,14 +58,14 @@ impl Wire for DescribableLogDirTopic {
             topic: d.read(v, "DescribableLogDirTopic.topic")?,
             partitions: d.read(v, "DescribableLogDirTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "DescribableLogDirTopic.topic");
         e.write(&self.partitions, v, "DescribableLogDirTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

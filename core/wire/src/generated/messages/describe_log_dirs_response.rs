@@ -25,7 +25,7 @@ impl Wire for DescribeLogDirsResponse {
             error_code: if v.number >= 3 { d.read(v, "DescribeLogDirsResponse.error_code")? } else { ErrorCode::NONE },
             results: d.read(v, "DescribeLogDirsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -33,7 +33,7 @@ impl Wire for DescribeLogDirsResponse {
         e.write(&self.throttle_time_ms, v, "DescribeLogDirsResponse.throttle_time_ms");
         if v.number >= 3 { e.write(&self.error_code, v, "DescribeLogDirsResponse.error_code"); }
         e.write(&self.results, v, "DescribeLogDirsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -80,7 +80,7 @@ impl Wire for DescribeLogDirsResult {
             usable_bytes: if v.number >= 4 { d.read(v, "DescribeLogDirsResult.usable_bytes")? } else { -1 },
             is_cordoned: if v.number >= 5 { d.read(v, "DescribeLogDirsResult.is_cordoned")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for DescribeLogDirsResult {
         if v.number >= 4 { e.write(&self.total_bytes, v, "DescribeLogDirsResult.total_bytes"); }
         if v.number >= 4 { e.write(&self.usable_bytes, v, "DescribeLogDirsResult.usable_bytes"); }
         if v.number >= 5 { e.write(&self.is_cordoned, v, "DescribeLogDirsResult.is_cordoned"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -115,14 +115,14 @@ impl Wire for DescribeLogDirsTopic {
             name: d.read(v, "DescribeLogDirsTopic.name")?,
             partitions: d.read(v, "DescribeLogDirsTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "DescribeLogDirsTopic.name");
         e.write(&self.partitions, v, "DescribeLogDirsTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for DescribeProducersRequest {
         let this = Self {
             topics: d.read(v, "DescribeProducersRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topics, v, "DescribeProducersRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for TopicRequest {
             name: d.read(v, "TopicRequest.name")?,
             partition_indexes: d.read(v, "TopicRequest.partition_indexes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicRequest.name");
         e.write(&self.partition_indexes, v, "TopicRequest.partition_indexes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for DescribeProducersResponse {
             throttle_time_ms: d.read(v, "DescribeProducersResponse.throttle_time_ms")?,
             topics: d.read(v, "DescribeProducersResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DescribeProducersResponse.throttle_time_ms");
         e.write(&self.topics, v, "DescribeProducersResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for TopicResponse {
             name: d.read(v, "TopicResponse.name")?,
             partitions: d.read(v, "TopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicResponse.name");
         e.write(&self.partitions, v, "TopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -79,7 +79,7 @@ impl Wire for PartitionResponse {
             error_message: d.read(v, "PartitionResponse.error_message")?,
             active_producers: d.read(v, "PartitionResponse.active_producers")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -88,7 +88,7 @@ impl Wire for PartitionResponse {
         e.write(&self.error_code, v, "PartitionResponse.error_code");
         e.write(&self.error_message, v, "PartitionResponse.error_message");
         e.write(&self.active_producers, v, "PartitionResponse.active_producers");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -130,7 +130,7 @@ impl Wire for ProducerState {
             coordinator_epoch: d.read(v, "ProducerState.coordinator_epoch")?,
             current_txn_start_offset: d.read(v, "ProducerState.current_txn_start_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -141,7 +141,7 @@ impl Wire for ProducerState {
         e.write(&self.last_timestamp, v, "ProducerState.last_timestamp");
         e.write(&self.coordinator_epoch, v, "ProducerState.coordinator_epoch");
         e.write(&self.current_txn_start_offset, v, "ProducerState.current_txn_start_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -37,7 +37,7 @@ impl Wire for DescribeQuorumResponse {
             topics: d.read(v, "DescribeQuorumResponse.topics")?,
             nodes: if v.number >= 2 { d.read(v, "DescribeQuorumResponse.nodes")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for DescribeQuorumResponse {
         if v.number >= 2 { e.write(&self.error_message, v, "DescribeQuorumResponse.error_message"); }
         e.write(&self.topics, v, "DescribeQuorumResponse.topics");
         if v.number >= 2 { e.write(&self.nodes, v, "DescribeQuorumResponse.nodes"); } else { e.absent(!self.nodes.is_empty(), "DescribeQuorumResponse.nodes"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -67,14 +67,14 @@ impl Wire for Node {
             node_id: d.read(v, "Node.node_id")?,
             listeners: d.read(v, "Node.listeners")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.node_id, v, "Node.node_id");
         e.write(&self.listeners, v, "Node.listeners");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -97,7 +97,7 @@ impl Wire for Listener {
             host: d.read(v, "Listener.host")?,
             port: d.read(v, "Listener.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -105,7 +105,7 @@ impl Wire for Listener {
         e.write(&self.name, v, "Listener.name");
         e.write(&self.host, v, "Listener.host");
         e.write(&self.port, v, "Listener.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -126,14 +126,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -184,7 +184,7 @@ impl Wire for PartitionData {
             current_voters: d.read(v, "PartitionData.current_voters")?,
             observers: d.read(v, "PartitionData.observers")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -197,7 +197,7 @@ impl Wire for PartitionData {
         e.write(&self.high_watermark, v, "PartitionData.high_watermark");
         e.write(&self.current_voters, v, "PartitionData.current_voters");
         e.write(&self.observers, v, "PartitionData.observers");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -240,7 +240,7 @@ impl Wire for ReplicaState {
             last_fetch_timestamp: if v.number >= 1 { d.read(v, "ReplicaState.last_fetch_timestamp")? } else { -1 },
             last_caught_up_timestamp: if v.number >= 1 { d.read(v, "ReplicaState.last_caught_up_timestamp")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -250,7 +250,7 @@ impl Wire for ReplicaState {
         e.write(&self.log_end_offset, v, "ReplicaState.log_end_offset");
         if v.number >= 1 { e.write(&self.last_fetch_timestamp, v, "ReplicaState.last_fetch_timestamp"); }
         if v.number >= 1 { e.write(&self.last_caught_up_timestamp, v, "ReplicaState.last_caught_up_timestamp"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for DescribeShareGroupOffsetsRequest {
         let this = Self {
             groups: d.read(v, "DescribeShareGroupOffsetsRequest.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.groups, v, "DescribeShareGroupOffsetsRequest.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for DescribeShareGroupOffsetsRequestGroup {
             group_id: d.read(v, "DescribeShareGroupOffsetsRequestGroup.group_id")?,
             topics: d.read(v, "DescribeShareGroupOffsetsRequestGroup.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "DescribeShareGroupOffsetsRequestGroup.group_id");
         e.write(&self.topics, v, "DescribeShareGroupOffsetsRequestGroup.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -81,14 +81,14 @@ impl Wire for DescribeShareGroupOffsetsRequestTopic {
             topic_name: d.read(v, "DescribeShareGroupOffsetsRequestTopic.topic_name")?,
             partitions: d.read(v, "DescribeShareGroupOffsetsRequestTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "DescribeShareGroupOffsetsRequestTopic.topic_name");
         e.write(&self.partitions, v, "DescribeShareGroupOffsetsRequestTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for DescribeShareGroupOffsetsResponse {
             throttle_time_ms: d.read(v, "DescribeShareGroupOffsetsResponse.throttle_time_ms")?,
             groups: d.read(v, "DescribeShareGroupOffsetsResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DescribeShareGroupOffsetsResponse.throttle_time_ms");
         e.write(&self.groups, v, "DescribeShareGroupOffsetsResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -51,7 +51,7 @@ impl Wire for DescribeShareGroupOffsetsResponseGroup {
             error_code: d.read(v, "DescribeShareGroupOffsetsResponseGroup.error_code")?,
             error_message: d.read(v, "DescribeShareGroupOffsetsResponseGroup.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -60,7 +60,7 @@ impl Wire for DescribeShareGroupOffsetsResponseGroup {
         e.write(&self.topics, v, "DescribeShareGroupOffsetsResponseGroup.topics");
         e.write(&self.error_code, v, "DescribeShareGroupOffsetsResponseGroup.error_code");
         e.write(&self.error_message, v, "DescribeShareGroupOffsetsResponseGroup.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -83,7 +83,7 @@ impl Wire for DescribeShareGroupOffsetsResponseTopic {
             topic_id: d.read(v, "DescribeShareGroupOffsetsResponseTopic.topic_id")?,
             partitions: d.read(v, "DescribeShareGroupOffsetsResponseTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for DescribeShareGroupOffsetsResponseTopic {
         e.write(&self.topic_name, v, "DescribeShareGroupOffsetsResponseTopic.topic_name");
         e.write(&self.topic_id, v, "DescribeShareGroupOffsetsResponseTopic.topic_id");
         e.write(&self.partitions, v, "DescribeShareGroupOffsetsResponseTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -136,7 +136,7 @@ impl Wire for DescribeShareGroupOffsetsResponsePartition {
             error_code: d.read(v, "DescribeShareGroupOffsetsResponsePartition.error_code")?,
             error_message: d.read(v, "DescribeShareGroupOffsetsResponsePartition.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -147,7 +147,7 @@ impl Wire for DescribeShareGroupOffsetsResponsePartition {
         if v.number >= 1 { e.write(&self.lag, v, "DescribeShareGroupOffsetsResponsePartition.lag"); }
         e.write(&self.error_code, v, "DescribeShareGroupOffsetsResponsePartition.error_code");
         e.write(&self.error_message, v, "DescribeShareGroupOffsetsResponsePartition.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for DescribeTopicPartitionsRequest {
             response_partition_limit: d.read(v, "DescribeTopicPartitionsRequest.response_partition_limit")?,
             cursor: d.read(v, "DescribeTopicPartitionsRequest.cursor")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for DescribeTopicPartitionsRequest {
         e.write(&self.topics, v, "DescribeTopicPartitionsRequest.topics");
         e.write(&self.response_partition_limit, v, "DescribeTopicPartitionsRequest.response_partition_limit");
         e.write(&self.cursor, v, "DescribeTopicPartitionsRequest.cursor");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -60,14 +60,14 @@ impl Wire for Cursor {
             topic_name: d.read(v, "Cursor.topic_name")?,
             partition_index: d.read(v, "Cursor.partition_index")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "Cursor.topic_name");
         e.write(&self.partition_index, v, "Cursor.partition_index");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -88,13 +88,13 @@ impl Wire for TopicRequest {
         let this = Self {
             name: d.read(v, "TopicRequest.name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicRequest.name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -21,7 +21,7 @@ impl Wire for DescribeTopicPartitionsResponse {
             topics: d.read(v, "DescribeTopicPartitionsResponse.topics")?,
             next_cursor: d.read(v, "DescribeTopicPartitionsResponse.next_cursor")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for DescribeTopicPartitionsResponse {
         e.write(&self.throttle_time_ms, v, "DescribeTopicPartitionsResponse.throttle_time_ms");
         e.write(&self.topics, v, "DescribeTopicPartitionsResponse.topics");
         e.write(&self.next_cursor, v, "DescribeTopicPartitionsResponse.next_cursor");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,14 +50,14 @@ impl Wire for Cursor {
             topic_name: d.read(v, "Cursor.topic_name")?,
             partition_index: d.read(v, "Cursor.partition_index")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "Cursor.topic_name");
         e.write(&self.partition_index, v, "Cursor.partition_index");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -101,7 +101,7 @@ impl Wire for DescribeTopicPartitionsResponseTopic {
             partitions: d.read(v, "DescribeTopicPartitionsResponseTopic.partitions")?,
             topic_authorized_operations: d.read(v, "DescribeTopicPartitionsResponseTopic.topic_authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -112,7 +112,7 @@ impl Wire for DescribeTopicPartitionsResponseTopic {
         e.write(&self.is_internal, v, "DescribeTopicPartitionsResponseTopic.is_internal");
         e.write(&self.partitions, v, "DescribeTopicPartitionsResponseTopic.partitions");
         e.write(&self.topic_authorized_operations, v, "DescribeTopicPartitionsResponseTopic.topic_authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -163,7 +163,7 @@ impl Wire for DescribeTopicPartitionsResponsePartition {
             last_known_elr: d.read(v, "DescribeTopicPartitionsResponsePartition.last_known_elr")?,
             offline_replicas: d.read(v, "DescribeTopicPartitionsResponsePartition.offline_replicas")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -177,7 +177,7 @@ impl Wire for DescribeTopicPartitionsResponsePartition {
         e.write(&self.eligible_leader_replicas, v, "DescribeTopicPartitionsResponsePartition.eligible_leader_replicas");
         e.write(&self.last_known_elr, v, "DescribeTopicPartitionsResponsePartition.last_known_elr");
         e.write(&self.offline_replicas, v, "DescribeTopicPartitionsResponsePartition.offline_replicas");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

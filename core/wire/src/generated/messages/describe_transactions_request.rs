@@ -17,13 +17,13 @@ impl Wire for DescribeTransactionsRequest {
         let this = Self {
             transactional_ids: d.read(v, "DescribeTransactionsRequest.transactional_ids")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.transactional_ids, v, "DescribeTransactionsRequest.transactional_ids");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for DescribeTransactionsResponse {
             throttle_time_ms: d.read(v, "DescribeTransactionsResponse.throttle_time_ms")?,
             transaction_states: d.read(v, "DescribeTransactionsResponse.transaction_states")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "DescribeTransactionsResponse.throttle_time_ms");
         e.write(&self.transaction_states, v, "DescribeTransactionsResponse.transaction_states");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -59,7 +59,7 @@ impl Wire for TransactionState {
             producer_epoch: d.read(v, "TransactionState.producer_epoch")?,
             topics: d.read(v, "TransactionState.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -72,7 +72,7 @@ impl Wire for TransactionState {
         e.write(&self.producer_id, v, "TransactionState.producer_id");
         e.write(&self.producer_epoch, v, "TransactionState.producer_epoch");
         e.write(&self.topics, v, "TransactionState.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -93,14 +93,14 @@ impl Wire for TopicData {
             topic: d.read(v, "TopicData.topic")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "TopicData.topic");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -25,13 +25,13 @@ impl Wire for DescribeUserScramCredentialsRequest {
         let this = Self {
             users: d.read(v, "DescribeUserScramCredentialsRequest.users")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.users, v, "DescribeUserScramCredentialsRequest.users");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -50,13 +50,13 @@ impl Wire for UserName {
         let this = Self {
             name: d.read(v, "UserName.name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "UserName.name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -34,7 +34,7 @@ impl Wire for DescribeUserScramCredentialsResponse {
             error_message: d.read(v, "DescribeUserScramCredentialsResponse.error_message")?,
             results: d.read(v, "DescribeUserScramCredentialsResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for DescribeUserScramCredentialsResponse {
         e.write(&self.error_code, v, "DescribeUserScramCredentialsResponse.error_code");
         e.write(&self.error_message, v, "DescribeUserScramCredentialsResponse.error_message");
         e.write(&self.results, v, "DescribeUserScramCredentialsResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -79,7 +79,7 @@ impl Wire for DescribeUserScramCredentialsResult {
             error_message: d.read(v, "DescribeUserScramCredentialsResult.error_message")?,
             credential_infos: d.read(v, "DescribeUserScramCredentialsResult.credential_infos")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -88,7 +88,7 @@ impl Wire for DescribeUserScramCredentialsResult {
         e.write(&self.error_code, v, "DescribeUserScramCredentialsResult.error_code");
         e.write(&self.error_message, v, "DescribeUserScramCredentialsResult.error_message");
         e.write(&self.credential_infos, v, "DescribeUserScramCredentialsResult.credential_infos");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -109,14 +109,14 @@ impl Wire for CredentialInfo {
             mechanism: d.read(v, "CredentialInfo.mechanism")?,
             iterations: d.read(v, "CredentialInfo.iterations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.mechanism, v, "CredentialInfo.mechanism");
         e.write(&self.iterations, v, "CredentialInfo.iterations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

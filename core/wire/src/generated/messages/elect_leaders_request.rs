@@ -35,7 +35,7 @@ impl Wire for ElectLeadersRequest {
             topic_partitions: d.read(v, "ElectLeadersRequest.topic_partitions")?,
             timeout_ms: d.read(v, "ElectLeadersRequest.timeout_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for ElectLeadersRequest {
         if v.number >= 1 { e.write(&self.election_type, v, "ElectLeadersRequest.election_type"); } else { e.absent(self.election_type != 0, "ElectLeadersRequest.election_type"); }
         e.write(&self.topic_partitions, v, "ElectLeadersRequest.topic_partitions");
         e.write(&self.timeout_ms, v, "ElectLeadersRequest.timeout_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -67,14 +67,14 @@ impl Wire for TopicPartitions {
             topic: d.read(v, "TopicPartitions.topic")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "TopicPartitions.topic");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -25,7 +25,7 @@ impl Wire for ElectLeadersResponse {
             error_code: if v.number >= 1 { d.read(v, "ElectLeadersResponse.error_code")? } else { ErrorCode::NONE },
             replica_election_results: d.read(v, "ElectLeadersResponse.replica_election_results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -33,7 +33,7 @@ impl Wire for ElectLeadersResponse {
         e.write(&self.throttle_time_ms, v, "ElectLeadersResponse.throttle_time_ms");
         if v.number >= 1 { e.write(&self.error_code, v, "ElectLeadersResponse.error_code"); } else { e.absent(self.error_code != ErrorCode::NONE, "ElectLeadersResponse.error_code"); }
         e.write(&self.replica_election_results, v, "ElectLeadersResponse.replica_election_results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -57,14 +57,14 @@ impl Wire for ReplicaElectionResult {
             topic: d.read(v, "ReplicaElectionResult.topic")?,
             partition_result: d.read(v, "ReplicaElectionResult.partition_result")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "ReplicaElectionResult.topic");
         e.write(&self.partition_result, v, "ReplicaElectionResult.partition_result");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -97,7 +97,7 @@ impl Wire for PartitionResult {
             error_code: d.read(v, "PartitionResult.error_code")?,
             error_message: d.read(v, "PartitionResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -105,7 +105,7 @@ impl Wire for PartitionResult {
         e.write(&self.partition_id, v, "PartitionResult.partition_id");
         e.write(&self.error_code, v, "PartitionResult.error_code");
         e.write(&self.error_message, v, "PartitionResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -24,7 +24,7 @@ impl Wire for EndQuorumEpochRequest {
             topics: d.read(v, "EndQuorumEpochRequest.topics")?,
             leader_endpoints: if v.number >= 1 { d.read(v, "EndQuorumEpochRequest.leader_endpoints")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for EndQuorumEpochRequest {
         e.write(&self.cluster_id, v, "EndQuorumEpochRequest.cluster_id");
         e.write(&self.topics, v, "EndQuorumEpochRequest.topics");
         if v.number >= 1 { e.write(&self.leader_endpoints, v, "EndQuorumEpochRequest.leader_endpoints"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for LeaderEndpoint {
             host: d.read(v, "LeaderEndpoint.host")?,
             port: d.read(v, "LeaderEndpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for LeaderEndpoint {
         e.write(&self.name, v, "LeaderEndpoint.name");
         e.write(&self.host, v, "LeaderEndpoint.host");
         e.write(&self.port, v, "LeaderEndpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -87,14 +87,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -124,7 +124,7 @@ impl Wire for PartitionData {
             preferred_successors: if v.number <= 0 { d.read(v, "PartitionData.preferred_successors")? } else { Vec::new() },
             preferred_candidates: if v.number >= 1 { d.read(v, "PartitionData.preferred_candidates")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -134,7 +134,7 @@ impl Wire for PartitionData {
         e.write(&self.leader_epoch, v, "PartitionData.leader_epoch");
         if v.number <= 0 { e.write(&self.preferred_successors, v, "PartitionData.preferred_successors"); }
         if v.number >= 1 { e.write(&self.preferred_candidates, v, "PartitionData.preferred_candidates"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -155,14 +155,14 @@ impl Wire for ReplicaInfo {
             candidate_id: d.read(v, "ReplicaInfo.candidate_id")?,
             candidate_directory_id: d.read(v, "ReplicaInfo.candidate_directory_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.candidate_id, v, "ReplicaInfo.candidate_id");
         e.write(&self.candidate_directory_id, v, "ReplicaInfo.candidate_directory_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

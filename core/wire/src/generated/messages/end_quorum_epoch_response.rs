@@ -63,7 +63,7 @@ impl Wire for NodeEndpoint {
             host: d.read(v, "NodeEndpoint.host")?,
             port: d.read(v, "NodeEndpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -71,7 +71,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.node_id, v, "NodeEndpoint.node_id");
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -95,14 +95,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -130,7 +130,7 @@ impl Wire for PartitionData {
             leader_id: d.read(v, "PartitionData.leader_id")?,
             leader_epoch: d.read(v, "PartitionData.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -139,7 +139,7 @@ impl Wire for PartitionData {
         e.write(&self.error_code, v, "PartitionData.error_code");
         e.write(&self.leader_id, v, "PartitionData.leader_id");
         e.write(&self.leader_epoch, v, "PartitionData.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

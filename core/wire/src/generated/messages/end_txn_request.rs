@@ -23,7 +23,7 @@ impl Wire for EndTxnRequest {
             producer_epoch: d.read(v, "EndTxnRequest.producer_epoch")?,
             committed: d.read(v, "EndTxnRequest.committed")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for EndTxnRequest {
         e.write(&self.producer_id, v, "EndTxnRequest.producer_id");
         e.write(&self.producer_epoch, v, "EndTxnRequest.producer_epoch");
         e.write(&self.committed, v, "EndTxnRequest.committed");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

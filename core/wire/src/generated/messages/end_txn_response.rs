@@ -38,7 +38,7 @@ impl Wire for EndTxnResponse {
             producer_id: if v.number >= 5 { d.read(v, "EndTxnResponse.producer_id")? } else { -1 },
             producer_epoch: if v.number >= 5 { d.read(v, "EndTxnResponse.producer_epoch")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for EndTxnResponse {
         e.write(&self.error_code, v, "EndTxnResponse.error_code");
         if v.number >= 5 { e.write(&self.producer_id, v, "EndTxnResponse.producer_id"); }
         if v.number >= 5 { e.write(&self.producer_epoch, v, "EndTxnResponse.producer_epoch"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

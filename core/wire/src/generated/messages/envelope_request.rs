@@ -31,7 +31,7 @@ impl Wire for EnvelopeRequest {
             request_principal: d.read(v, "EnvelopeRequest.request_principal")?,
             client_host_address: d.read(v, "EnvelopeRequest.client_host_address")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for EnvelopeRequest {
         e.write(&self.request_data, v, "EnvelopeRequest.request_data");
         e.write(&self.request_principal, v, "EnvelopeRequest.request_principal");
         e.write(&self.client_host_address, v, "EnvelopeRequest.client_host_address");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for EnvelopeResponse {
             response_data: d.read(v, "EnvelopeResponse.response_data")?,
             error_code: d.read(v, "EnvelopeResponse.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.response_data, v, "EnvelopeResponse.response_data");
         e.write(&self.error_code, v, "EnvelopeResponse.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

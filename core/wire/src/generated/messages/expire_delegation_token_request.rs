@@ -22,14 +22,14 @@ impl Wire for ExpireDelegationTokenRequest {
             hmac: d.read(v, "ExpireDelegationTokenRequest.hmac")?,
             expiry_time_period_ms: d.read(v, "ExpireDelegationTokenRequest.expiry_time_period_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.hmac, v, "ExpireDelegationTokenRequest.hmac");
         e.write(&self.expiry_time_period_ms, v, "ExpireDelegationTokenRequest.expiry_time_period_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

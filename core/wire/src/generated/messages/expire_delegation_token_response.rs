@@ -24,7 +24,7 @@ impl Wire for ExpireDelegationTokenResponse {
             expiry_timestamp_ms: d.read(v, "ExpireDelegationTokenResponse.expiry_timestamp_ms")?,
             throttle_time_ms: d.read(v, "ExpireDelegationTokenResponse.throttle_time_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for ExpireDelegationTokenResponse {
         e.write(&self.error_code, v, "ExpireDelegationTokenResponse.error_code");
         e.write(&self.expiry_timestamp_ms, v, "ExpireDelegationTokenResponse.expiry_timestamp_ms");
         e.write(&self.throttle_time_ms, v, "ExpireDelegationTokenResponse.throttle_time_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

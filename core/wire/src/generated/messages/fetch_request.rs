@@ -117,7 +117,7 @@ impl Wire for ForgottenTopic {
             topic_id: if v.number >= 13 { d.read(v, "ForgottenTopic.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "ForgottenTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -125,7 +125,7 @@ impl Wire for ForgottenTopic {
         if v.number <= 12 { e.write(&self.topic, v, "ForgottenTopic.topic"); }
         if v.number >= 13 { e.write(&self.topic_id, v, "ForgottenTopic.topic_id"); }
         e.write(&self.partitions, v, "ForgottenTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -152,7 +152,7 @@ impl Wire for FetchTopic {
             topic_id: if v.number >= 13 { d.read(v, "FetchTopic.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "FetchTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -160,7 +160,7 @@ impl Wire for FetchTopic {
         if v.number <= 12 { e.write(&self.topic, v, "FetchTopic.topic"); }
         if v.number >= 13 { e.write(&self.topic_id, v, "FetchTopic.topic_id"); }
         e.write(&self.partitions, v, "FetchTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -264,14 +264,14 @@ impl Wire for ReplicaState {
             replica_id: d.read(v, "ReplicaState.replica_id")?,
             replica_epoch: d.read(v, "ReplicaState.replica_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.replica_id, v, "ReplicaState.replica_id");
         e.write(&self.replica_epoch, v, "ReplicaState.replica_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

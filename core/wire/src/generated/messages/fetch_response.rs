@@ -72,7 +72,7 @@ impl Wire for NodeEndpoint {
             port: d.read(v, "NodeEndpoint.port")?,
             rack: d.read(v, "NodeEndpoint.rack")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -81,7 +81,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
         e.write(&self.rack, v, "NodeEndpoint.rack");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -108,7 +108,7 @@ impl Wire for FetchableTopicResponse {
             topic_id: if v.number >= 13 { d.read(v, "FetchableTopicResponse.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "FetchableTopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -116,7 +116,7 @@ impl Wire for FetchableTopicResponse {
         if v.number <= 12 { e.write(&self.topic, v, "FetchableTopicResponse.topic"); }
         if v.number >= 13 { e.write(&self.topic_id, v, "FetchableTopicResponse.topic_id"); }
         e.write(&self.partitions, v, "FetchableTopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -230,14 +230,14 @@ impl Wire for AbortedTransaction {
             producer_id: d.read(v, "AbortedTransaction.producer_id")?,
             first_offset: d.read(v, "AbortedTransaction.first_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.producer_id, v, "AbortedTransaction.producer_id");
         e.write(&self.first_offset, v, "AbortedTransaction.first_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -267,14 +267,14 @@ impl Wire for SnapshotId {
             end_offset: d.read(v, "SnapshotId.end_offset")?,
             epoch: d.read(v, "SnapshotId.epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.end_offset, v, "SnapshotId.end_offset");
         e.write(&self.epoch, v, "SnapshotId.epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -304,14 +304,14 @@ impl Wire for LeaderIdAndEpoch {
             leader_id: d.read(v, "LeaderIdAndEpoch.leader_id")?,
             leader_epoch: d.read(v, "LeaderIdAndEpoch.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.leader_id, v, "LeaderIdAndEpoch.leader_id");
         e.write(&self.leader_epoch, v, "LeaderIdAndEpoch.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -341,14 +341,14 @@ impl Wire for EpochEndOffset {
             epoch: d.read(v, "EpochEndOffset.epoch")?,
             end_offset: d.read(v, "EpochEndOffset.end_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.epoch, v, "EpochEndOffset.epoch");
         e.write(&self.end_offset, v, "EpochEndOffset.end_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -71,14 +71,14 @@ impl Wire for TopicSnapshot {
             name: d.read(v, "TopicSnapshot.name")?,
             partitions: d.read(v, "TopicSnapshot.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicSnapshot.name");
         e.write(&self.partitions, v, "TopicSnapshot.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -143,14 +143,14 @@ impl Wire for SnapshotId {
             end_offset: d.read(v, "SnapshotId.end_offset")?,
             epoch: d.read(v, "SnapshotId.epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.end_offset, v, "SnapshotId.end_offset");
         e.write(&self.epoch, v, "SnapshotId.epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

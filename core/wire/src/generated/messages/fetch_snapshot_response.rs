@@ -63,7 +63,7 @@ impl Wire for NodeEndpoint {
             host: d.read(v, "NodeEndpoint.host")?,
             port: d.read(v, "NodeEndpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -71,7 +71,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.node_id, v, "NodeEndpoint.node_id");
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -92,14 +92,14 @@ impl Wire for TopicSnapshot {
             name: d.read(v, "TopicSnapshot.name")?,
             partitions: d.read(v, "TopicSnapshot.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicSnapshot.name");
         e.write(&self.partitions, v, "TopicSnapshot.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -170,14 +170,14 @@ impl Wire for LeaderIdAndEpoch {
             leader_id: d.read(v, "LeaderIdAndEpoch.leader_id")?,
             leader_epoch: d.read(v, "LeaderIdAndEpoch.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.leader_id, v, "LeaderIdAndEpoch.leader_id");
         e.write(&self.leader_epoch, v, "LeaderIdAndEpoch.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -198,14 +198,14 @@ impl Wire for SnapshotId {
             end_offset: d.read(v, "SnapshotId.end_offset")?,
             epoch: d.read(v, "SnapshotId.epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.end_offset, v, "SnapshotId.end_offset");
         e.write(&self.epoch, v, "SnapshotId.epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -24,7 +24,7 @@ impl Wire for FindCoordinatorRequest {
             key_type: if v.number >= 1 { d.read(v, "FindCoordinatorRequest.key_type")? } else { 0 },
             coordinator_keys: if v.number >= 4 { d.read(v, "FindCoordinatorRequest.coordinator_keys")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for FindCoordinatorRequest {
         if v.number <= 3 { e.write(&self.key, v, "FindCoordinatorRequest.key"); } else { e.absent(!self.key.is_empty(), "FindCoordinatorRequest.key"); }
         if v.number >= 1 { e.write(&self.key_type, v, "FindCoordinatorRequest.key_type"); } else { e.absent(self.key_type != 0, "FindCoordinatorRequest.key_type"); }
         if v.number >= 4 { e.write(&self.coordinator_keys, v, "FindCoordinatorRequest.coordinator_keys"); } else { e.absent(!self.coordinator_keys.is_empty(), "FindCoordinatorRequest.coordinator_keys"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -48,7 +48,7 @@ impl Wire for FindCoordinatorResponse {
             port: if v.number <= 3 { d.read(v, "FindCoordinatorResponse.port")? } else { 0 },
             coordinators: if v.number >= 4 { d.read(v, "FindCoordinatorResponse.coordinators")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -60,7 +60,7 @@ impl Wire for FindCoordinatorResponse {
         if v.number <= 3 { e.write(&self.host, v, "FindCoordinatorResponse.host"); } else { e.absent(!self.host.is_empty(), "FindCoordinatorResponse.host"); }
         if v.number <= 3 { e.write(&self.port, v, "FindCoordinatorResponse.port"); } else { e.absent(self.port != 0, "FindCoordinatorResponse.port"); }
         if v.number >= 4 { e.write(&self.coordinators, v, "FindCoordinatorResponse.coordinators"); } else { e.absent(!self.coordinators.is_empty(), "FindCoordinatorResponse.coordinators"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -102,7 +102,7 @@ impl Wire for Coordinator {
             error_code: d.read(v, "Coordinator.error_code")?,
             error_message: d.read(v, "Coordinator.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -113,7 +113,7 @@ impl Wire for Coordinator {
         e.write(&self.port, v, "Coordinator.port");
         e.write(&self.error_code, v, "Coordinator.error_code");
         e.write(&self.error_message, v, "Coordinator.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

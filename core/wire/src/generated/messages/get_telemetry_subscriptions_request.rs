@@ -17,13 +17,13 @@ impl Wire for GetTelemetrySubscriptionsRequest {
         let this = Self {
             client_instance_id: d.read(v, "GetTelemetrySubscriptionsRequest.client_instance_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.client_instance_id, v, "GetTelemetrySubscriptionsRequest.client_instance_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -33,7 +33,7 @@ impl Wire for GetTelemetrySubscriptionsResponse {
             delta_temporality: d.read(v, "GetTelemetrySubscriptionsResponse.delta_temporality")?,
             requested_metrics: d.read(v, "GetTelemetrySubscriptionsResponse.requested_metrics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for GetTelemetrySubscriptionsResponse {
         e.write(&self.telemetry_max_bytes, v, "GetTelemetrySubscriptionsResponse.telemetry_max_bytes");
         e.write(&self.delta_temporality, v, "GetTelemetrySubscriptionsResponse.delta_temporality");
         e.write(&self.requested_metrics, v, "GetTelemetrySubscriptionsResponse.requested_metrics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

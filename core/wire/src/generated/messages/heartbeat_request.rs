@@ -27,7 +27,7 @@ impl Wire for HeartbeatRequest {
             member_id: d.read(v, "HeartbeatRequest.member_id")?,
             group_instance_id: if v.number >= 3 { d.read(v, "HeartbeatRequest.group_instance_id")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -36,7 +36,7 @@ impl Wire for HeartbeatRequest {
         e.write(&self.generation_id, v, "HeartbeatRequest.generation_id");
         e.write(&self.member_id, v, "HeartbeatRequest.member_id");
         if v.number >= 3 { e.write(&self.group_instance_id, v, "HeartbeatRequest.group_instance_id"); } else { e.absent(self.group_instance_id.is_some(), "HeartbeatRequest.group_instance_id"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,14 +23,14 @@ impl Wire for HeartbeatResponse {
             throttle_time_ms: if v.number >= 1 { d.read(v, "HeartbeatResponse.throttle_time_ms")? } else { 0 },
             error_code: d.read(v, "HeartbeatResponse.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 1 { e.write(&self.throttle_time_ms, v, "HeartbeatResponse.throttle_time_ms"); }
         e.write(&self.error_code, v, "HeartbeatResponse.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for IncrementalAlterConfigsResponse {
             throttle_time_ms: d.read(v, "IncrementalAlterConfigsResponse.throttle_time_ms")?,
             responses: d.read(v, "IncrementalAlterConfigsResponse.responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "IncrementalAlterConfigsResponse.throttle_time_ms");
         e.write(&self.responses, v, "IncrementalAlterConfigsResponse.responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -68,7 +68,7 @@ impl Wire for AlterConfigsResourceResponse {
             resource_type: d.read(v, "AlterConfigsResourceResponse.resource_type")?,
             resource_name: d.read(v, "AlterConfigsResourceResponse.resource_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -77,7 +77,7 @@ impl Wire for AlterConfigsResourceResponse {
         e.write(&self.error_message, v, "AlterConfigsResourceResponse.error_message");
         e.write(&self.resource_type, v, "AlterConfigsResourceResponse.resource_type");
         e.write(&self.resource_name, v, "AlterConfigsResourceResponse.resource_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

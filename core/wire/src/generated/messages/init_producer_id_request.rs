@@ -44,7 +44,7 @@ impl Wire for InitProducerIdRequest {
             enable2_pc: if v.number >= 6 { d.read(v, "InitProducerIdRequest.enable2_pc")? } else { false },
             keep_prepared_txn: if v.number >= 6 { d.read(v, "InitProducerIdRequest.keep_prepared_txn")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -55,7 +55,7 @@ impl Wire for InitProducerIdRequest {
         if v.number >= 3 { e.write(&self.producer_epoch, v, "InitProducerIdRequest.producer_epoch"); } else { e.absent(self.producer_epoch != -1, "InitProducerIdRequest.producer_epoch"); }
         if v.number >= 6 { e.write(&self.enable2_pc, v, "InitProducerIdRequest.enable2_pc"); } else { e.absent(self.enable2_pc, "InitProducerIdRequest.enable2_pc"); }
         if v.number >= 6 { e.write(&self.keep_prepared_txn, v, "InitProducerIdRequest.keep_prepared_txn"); } else { e.absent(self.keep_prepared_txn, "InitProducerIdRequest.keep_prepared_txn"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -44,7 +44,7 @@ impl Wire for InitProducerIdResponse {
             ongoing_txn_producer_id: if v.number >= 6 { d.read(v, "InitProducerIdResponse.ongoing_txn_producer_id")? } else { -1 },
             ongoing_txn_producer_epoch: if v.number >= 6 { d.read(v, "InitProducerIdResponse.ongoing_txn_producer_epoch")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -55,7 +55,7 @@ impl Wire for InitProducerIdResponse {
         e.write(&self.producer_epoch, v, "InitProducerIdResponse.producer_epoch");
         if v.number >= 6 { e.write(&self.ongoing_txn_producer_id, v, "InitProducerIdResponse.ongoing_txn_producer_id"); } else { e.absent(self.ongoing_txn_producer_id != -1, "InitProducerIdResponse.ongoing_txn_producer_id"); }
         if v.number >= 6 { e.write(&self.ongoing_txn_producer_epoch, v, "InitProducerIdResponse.ongoing_txn_producer_epoch"); } else { e.absent(self.ongoing_txn_producer_epoch != -1, "InitProducerIdResponse.ongoing_txn_producer_epoch"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

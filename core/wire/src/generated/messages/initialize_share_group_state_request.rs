@@ -19,14 +19,14 @@ impl Wire for InitializeShareGroupStateRequest {
             group_id: d.read(v, "InitializeShareGroupStateRequest.group_id")?,
             topics: d.read(v, "InitializeShareGroupStateRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "InitializeShareGroupStateRequest.group_id");
         e.write(&self.topics, v, "InitializeShareGroupStateRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for InitializeStateData {
             topic_id: d.read(v, "InitializeStateData.topic_id")?,
             partitions: d.read(v, "InitializeStateData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "InitializeStateData.topic_id");
         e.write(&self.partitions, v, "InitializeStateData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,7 +77,7 @@ impl Wire for PartitionData {
             state_epoch: d.read(v, "PartitionData.state_epoch")?,
             start_offset: d.read(v, "PartitionData.start_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -85,7 +85,7 @@ impl Wire for PartitionData {
         e.write(&self.partition, v, "PartitionData.partition");
         e.write(&self.state_epoch, v, "PartitionData.state_epoch");
         e.write(&self.start_offset, v, "PartitionData.start_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

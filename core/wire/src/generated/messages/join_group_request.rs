@@ -52,7 +52,7 @@ impl Wire for JoinGroupRequest {
             protocols: d.read(v, "JoinGroupRequest.protocols")?,
             reason: if v.number >= 8 { d.read(v, "JoinGroupRequest.reason")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -65,7 +65,7 @@ impl Wire for JoinGroupRequest {
         e.write(&self.protocol_type, v, "JoinGroupRequest.protocol_type");
         e.write(&self.protocols, v, "JoinGroupRequest.protocols");
         if v.number >= 8 { e.write(&self.reason, v, "JoinGroupRequest.reason"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -89,14 +89,14 @@ impl Wire for JoinGroupRequestProtocol {
             name: d.read(v, "JoinGroupRequestProtocol.name")?,
             metadata: d.read(v, "JoinGroupRequestProtocol.metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "JoinGroupRequestProtocol.name");
         e.write(&self.metadata, v, "JoinGroupRequestProtocol.metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

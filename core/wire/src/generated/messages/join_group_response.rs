@@ -55,7 +55,7 @@ impl Wire for JoinGroupResponse {
             member_id: d.read(v, "JoinGroupResponse.member_id")?,
             members: d.read(v, "JoinGroupResponse.members")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -69,7 +69,7 @@ impl Wire for JoinGroupResponse {
         if v.number >= 9 { e.write(&self.skip_assignment, v, "JoinGroupResponse.skip_assignment"); } else { e.absent(self.skip_assignment, "JoinGroupResponse.skip_assignment"); }
         e.write(&self.member_id, v, "JoinGroupResponse.member_id");
         e.write(&self.members, v, "JoinGroupResponse.members");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -96,7 +96,7 @@ impl Wire for JoinGroupResponseMember {
             group_instance_id: if v.number >= 5 { d.read(v, "JoinGroupResponseMember.group_instance_id")? } else { None },
             metadata: d.read(v, "JoinGroupResponseMember.metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -104,7 +104,7 @@ impl Wire for JoinGroupResponseMember {
         e.write(&self.member_id, v, "JoinGroupResponseMember.member_id");
         if v.number >= 5 { e.write(&self.group_instance_id, v, "JoinGroupResponseMember.group_instance_id"); }
         e.write(&self.metadata, v, "JoinGroupResponseMember.metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for KRaftVersionRecord {
             version: d.read(v, "KRaftVersionRecord.version")?,
             kraft_version: d.read(v, "KRaftVersionRecord.kraft_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.version, v, "KRaftVersionRecord.version");
         e.write(&self.kraft_version, v, "KRaftVersionRecord.kraft_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,7 +23,7 @@ impl Wire for LeaderChangeMessage {
             voters: d.read(v, "LeaderChangeMessage.voters")?,
             granting_voters: d.read(v, "LeaderChangeMessage.granting_voters")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for LeaderChangeMessage {
         e.write(&self.leader_id, v, "LeaderChangeMessage.leader_id");
         e.write(&self.voters, v, "LeaderChangeMessage.voters");
         e.write(&self.granting_voters, v, "LeaderChangeMessage.granting_voters");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -56,14 +56,14 @@ impl Wire for Voter {
             voter_id: d.read(v, "Voter.voter_id")?,
             voter_directory_id: if v.number >= 1 { d.read(v, "Voter.voter_directory_id")? } else { Uuid::ZERO },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.voter_id, v, "Voter.voter_id");
         if v.number >= 1 { e.write(&self.voter_directory_id, v, "Voter.voter_directory_id"); } else { e.absent(self.voter_directory_id != Uuid::ZERO, "Voter.voter_directory_id"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -25,7 +25,7 @@ impl Wire for LeaveGroupRequest {
             member_id: if v.number <= 2 { d.read(v, "LeaveGroupRequest.member_id")? } else { Str::default() },
             members: if v.number >= 3 { d.read(v, "LeaveGroupRequest.members")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -33,7 +33,7 @@ impl Wire for LeaveGroupRequest {
         e.write(&self.group_id, v, "LeaveGroupRequest.group_id");
         if v.number <= 2 { e.write(&self.member_id, v, "LeaveGroupRequest.member_id"); } else { e.absent(!self.member_id.is_empty(), "LeaveGroupRequest.member_id"); }
         if v.number >= 3 { e.write(&self.members, v, "LeaveGroupRequest.members"); } else { e.absent(!self.members.is_empty(), "LeaveGroupRequest.members"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -60,7 +60,7 @@ impl Wire for MemberIdentity {
             group_instance_id: d.read(v, "MemberIdentity.group_instance_id")?,
             reason: if v.number >= 5 { d.read(v, "MemberIdentity.reason")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -68,7 +68,7 @@ impl Wire for MemberIdentity {
         e.write(&self.member_id, v, "MemberIdentity.member_id");
         e.write(&self.group_instance_id, v, "MemberIdentity.group_instance_id");
         if v.number >= 5 { e.write(&self.reason, v, "MemberIdentity.reason"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -26,7 +26,7 @@ impl Wire for LeaveGroupResponse {
             error_code: d.read(v, "LeaveGroupResponse.error_code")?,
             members: if v.number >= 3 { d.read(v, "LeaveGroupResponse.members")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -34,7 +34,7 @@ impl Wire for LeaveGroupResponse {
         if v.number >= 1 { e.write(&self.throttle_time_ms, v, "LeaveGroupResponse.throttle_time_ms"); }
         e.write(&self.error_code, v, "LeaveGroupResponse.error_code");
         if v.number >= 3 { e.write(&self.members, v, "LeaveGroupResponse.members"); } else { e.absent(!self.members.is_empty(), "LeaveGroupResponse.members"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -70,7 +70,7 @@ impl Wire for MemberResponse {
             group_instance_id: d.read(v, "MemberResponse.group_instance_id")?,
             error_code: d.read(v, "MemberResponse.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -78,7 +78,7 @@ impl Wire for MemberResponse {
         e.write(&self.member_id, v, "MemberResponse.member_id");
         e.write(&self.group_instance_id, v, "MemberResponse.group_instance_id");
         e.write(&self.error_code, v, "MemberResponse.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -20,13 +20,13 @@ impl Wire for ListConfigResourcesRequest {
         let this = Self {
             resource_types: if v.number >= 1 { d.read(v, "ListConfigResourcesRequest.resource_types")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 1 { e.write(&self.resource_types, v, "ListConfigResourcesRequest.resource_types"); } else { e.absent(!self.resource_types.is_empty(), "ListConfigResourcesRequest.resource_types"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -21,7 +21,7 @@ impl Wire for ListConfigResourcesResponse {
             error_code: d.read(v, "ListConfigResourcesResponse.error_code")?,
             config_resources: d.read(v, "ListConfigResourcesResponse.config_resources")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -29,7 +29,7 @@ impl Wire for ListConfigResourcesResponse {
         e.write(&self.throttle_time_ms, v, "ListConfigResourcesResponse.throttle_time_ms");
         e.write(&self.error_code, v, "ListConfigResourcesResponse.error_code");
         e.write(&self.config_resources, v, "ListConfigResourcesResponse.config_resources");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -62,14 +62,14 @@ impl Wire for ConfigResource {
             resource_name: d.read(v, "ConfigResource.resource_name")?,
             resource_type: if v.number >= 1 { d.read(v, "ConfigResource.resource_type")? } else { 16 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.resource_name, v, "ConfigResource.resource_name");
         if v.number >= 1 { e.write(&self.resource_type, v, "ConfigResource.resource_type"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

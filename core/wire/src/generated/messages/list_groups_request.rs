@@ -24,14 +24,14 @@ impl Wire for ListGroupsRequest {
             states_filter: if v.number >= 4 { d.read(v, "ListGroupsRequest.states_filter")? } else { Vec::new() },
             types_filter: if v.number >= 5 { d.read(v, "ListGroupsRequest.types_filter")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 4 { e.write(&self.states_filter, v, "ListGroupsRequest.states_filter"); } else { e.absent(!self.states_filter.is_empty(), "ListGroupsRequest.states_filter"); }
         if v.number >= 5 { e.write(&self.types_filter, v, "ListGroupsRequest.types_filter"); } else { e.absent(!self.types_filter.is_empty(), "ListGroupsRequest.types_filter"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

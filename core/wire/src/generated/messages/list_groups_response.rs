@@ -25,7 +25,7 @@ impl Wire for ListGroupsResponse {
             error_code: d.read(v, "ListGroupsResponse.error_code")?,
             groups: d.read(v, "ListGroupsResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -33,7 +33,7 @@ impl Wire for ListGroupsResponse {
         if v.number >= 1 { e.write(&self.throttle_time_ms, v, "ListGroupsResponse.throttle_time_ms"); }
         e.write(&self.error_code, v, "ListGroupsResponse.error_code");
         e.write(&self.groups, v, "ListGroupsResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -63,7 +63,7 @@ impl Wire for ListedGroup {
             group_state: if v.number >= 4 { d.read(v, "ListedGroup.group_state")? } else { Str::default() },
             group_type: if v.number >= 5 { d.read(v, "ListedGroup.group_type")? } else { Str::default() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -72,7 +72,7 @@ impl Wire for ListedGroup {
         e.write(&self.protocol_type, v, "ListedGroup.protocol_type");
         if v.number >= 4 { e.write(&self.group_state, v, "ListedGroup.group_state"); }
         if v.number >= 5 { e.write(&self.group_type, v, "ListedGroup.group_type"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

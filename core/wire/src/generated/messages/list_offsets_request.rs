@@ -28,7 +28,7 @@ impl Wire for ListOffsetsRequest {
             topics: d.read(v, "ListOffsetsRequest.topics")?,
             timeout_ms: if v.number >= 10 { d.read(v, "ListOffsetsRequest.timeout_ms")? } else { 0 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -37,7 +37,7 @@ impl Wire for ListOffsetsRequest {
         if v.number >= 2 { e.write(&self.isolation_level, v, "ListOffsetsRequest.isolation_level"); } else { e.absent(self.isolation_level != 0, "ListOffsetsRequest.isolation_level"); }
         e.write(&self.topics, v, "ListOffsetsRequest.topics");
         if v.number >= 10 { e.write(&self.timeout_ms, v, "ListOffsetsRequest.timeout_ms"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -61,14 +61,14 @@ impl Wire for ListOffsetsTopic {
             name: d.read(v, "ListOffsetsTopic.name")?,
             partitions: d.read(v, "ListOffsetsTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ListOffsetsTopic.name");
         e.write(&self.partitions, v, "ListOffsetsTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -105,7 +105,7 @@ impl Wire for ListOffsetsPartition {
             current_leader_epoch: if v.number >= 4 { d.read(v, "ListOffsetsPartition.current_leader_epoch")? } else { -1 },
             timestamp: d.read(v, "ListOffsetsPartition.timestamp")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -113,7 +113,7 @@ impl Wire for ListOffsetsPartition {
         e.write(&self.partition_index, v, "ListOffsetsPartition.partition_index");
         if v.number >= 4 { e.write(&self.current_leader_epoch, v, "ListOffsetsPartition.current_leader_epoch"); }
         e.write(&self.timestamp, v, "ListOffsetsPartition.timestamp");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

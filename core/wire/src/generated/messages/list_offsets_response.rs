@@ -23,14 +23,14 @@ impl Wire for ListOffsetsResponse {
             throttle_time_ms: if v.number >= 2 { d.read(v, "ListOffsetsResponse.throttle_time_ms")? } else { 0 },
             topics: d.read(v, "ListOffsetsResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 2 { e.write(&self.throttle_time_ms, v, "ListOffsetsResponse.throttle_time_ms"); }
         e.write(&self.topics, v, "ListOffsetsResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -54,14 +54,14 @@ impl Wire for ListOffsetsTopicResponse {
             name: d.read(v, "ListOffsetsTopicResponse.name")?,
             partitions: d.read(v, "ListOffsetsTopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ListOffsetsTopicResponse.name");
         e.write(&self.partitions, v, "ListOffsetsTopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -104,7 +104,7 @@ impl Wire for ListOffsetsPartitionResponse {
             offset: d.read(v, "ListOffsetsPartitionResponse.offset")?,
             leader_epoch: if v.number >= 4 { d.read(v, "ListOffsetsPartitionResponse.leader_epoch")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -114,7 +114,7 @@ impl Wire for ListOffsetsPartitionResponse {
         e.write(&self.timestamp, v, "ListOffsetsPartitionResponse.timestamp");
         e.write(&self.offset, v, "ListOffsetsPartitionResponse.offset");
         if v.number >= 4 { e.write(&self.leader_epoch, v, "ListOffsetsPartitionResponse.leader_epoch"); } else { e.absent(self.leader_epoch != -1, "ListOffsetsPartitionResponse.leader_epoch"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

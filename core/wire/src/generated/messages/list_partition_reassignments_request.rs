@@ -28,14 +28,14 @@ impl Wire for ListPartitionReassignmentsRequest {
             timeout_ms: d.read(v, "ListPartitionReassignmentsRequest.timeout_ms")?,
             topics: d.read(v, "ListPartitionReassignmentsRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.timeout_ms, v, "ListPartitionReassignmentsRequest.timeout_ms");
         e.write(&self.topics, v, "ListPartitionReassignmentsRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -56,14 +56,14 @@ impl Wire for ListPartitionReassignmentsTopics {
             name: d.read(v, "ListPartitionReassignmentsTopics.name")?,
             partition_indexes: d.read(v, "ListPartitionReassignmentsTopics.partition_indexes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "ListPartitionReassignmentsTopics.name");
         e.write(&self.partition_indexes, v, "ListPartitionReassignmentsTopics.partition_indexes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

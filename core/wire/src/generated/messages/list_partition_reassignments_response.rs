@@ -34,7 +34,7 @@ impl Wire for ListPartitionReassignmentsResponse {
             error_message: d.read(v, "ListPartitionReassignmentsResponse.error_message")?,
             topics: d.read(v, "ListPartitionReassignmentsResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for ListPartitionReassignmentsResponse {
         e.write(&self.error_code, v, "ListPartitionReassignmentsResponse.error_code");
         e.write(&self.error_message, v, "ListPartitionReassignmentsResponse.error_message");
         e.write(&self.topics, v, "ListPartitionReassignmentsResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -64,14 +64,14 @@ impl Wire for OngoingTopicReassignment {
             name: d.read(v, "OngoingTopicReassignment.name")?,
             partitions: d.read(v, "OngoingTopicReassignment.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "OngoingTopicReassignment.name");
         e.write(&self.partitions, v, "OngoingTopicReassignment.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -96,7 +96,7 @@ impl Wire for OngoingPartitionReassignment {
             adding_replicas: d.read(v, "OngoingPartitionReassignment.adding_replicas")?,
             removing_replicas: d.read(v, "OngoingPartitionReassignment.removing_replicas")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -105,7 +105,7 @@ impl Wire for OngoingPartitionReassignment {
         e.write(&self.replicas, v, "OngoingPartitionReassignment.replicas");
         e.write(&self.adding_replicas, v, "OngoingPartitionReassignment.adding_replicas");
         e.write(&self.removing_replicas, v, "OngoingPartitionReassignment.removing_replicas");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

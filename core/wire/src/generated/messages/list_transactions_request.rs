@@ -38,7 +38,7 @@ impl Wire for ListTransactionsRequest {
             duration_filter: if v.number >= 1 { d.read(v, "ListTransactionsRequest.duration_filter")? } else { -1 },
             transactional_id_pattern: if v.number >= 2 { d.read(v, "ListTransactionsRequest.transactional_id_pattern")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for ListTransactionsRequest {
         e.write(&self.producer_id_filters, v, "ListTransactionsRequest.producer_id_filters");
         if v.number >= 1 { e.write(&self.duration_filter, v, "ListTransactionsRequest.duration_filter"); } else { e.absent(self.duration_filter != -1, "ListTransactionsRequest.duration_filter"); }
         if v.number >= 2 { e.write(&self.transactional_id_pattern, v, "ListTransactionsRequest.transactional_id_pattern"); } else { e.absent(self.transactional_id_pattern.is_some(), "ListTransactionsRequest.transactional_id_pattern"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -23,7 +23,7 @@ impl Wire for ListTransactionsResponse {
             unknown_state_filters: d.read(v, "ListTransactionsResponse.unknown_state_filters")?,
             transaction_states: d.read(v, "ListTransactionsResponse.transaction_states")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for ListTransactionsResponse {
         e.write(&self.error_code, v, "ListTransactionsResponse.error_code");
         e.write(&self.unknown_state_filters, v, "ListTransactionsResponse.unknown_state_filters");
         e.write(&self.transaction_states, v, "ListTransactionsResponse.transaction_states");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for TransactionState {
             producer_id: d.read(v, "TransactionState.producer_id")?,
             transaction_state: d.read(v, "TransactionState.transaction_state")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -63,7 +63,7 @@ impl Wire for TransactionState {
         e.write(&self.transactional_id, v, "TransactionState.transactional_id");
         e.write(&self.producer_id, v, "TransactionState.producer_id");
         e.write(&self.transaction_state, v, "TransactionState.transaction_state");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

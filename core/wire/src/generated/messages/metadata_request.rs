@@ -40,7 +40,7 @@ impl Wire for MetadataRequest {
             include_cluster_authorized_operations: if (8..=10).contains(&v.number) { d.read(v, "MetadataRequest.include_cluster_authorized_operations")? } else { false },
             include_topic_authorized_operations: if v.number >= 8 { d.read(v, "MetadataRequest.include_topic_authorized_operations")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -49,7 +49,7 @@ impl Wire for MetadataRequest {
         if v.number >= 4 { e.write(&self.allow_auto_topic_creation, v, "MetadataRequest.allow_auto_topic_creation"); } else { e.absent(!self.allow_auto_topic_creation, "MetadataRequest.allow_auto_topic_creation"); }
         if (8..=10).contains(&v.number) { e.write(&self.include_cluster_authorized_operations, v, "MetadataRequest.include_cluster_authorized_operations"); } else { e.absent(self.include_cluster_authorized_operations, "MetadataRequest.include_cluster_authorized_operations"); }
         if v.number >= 8 { e.write(&self.include_topic_authorized_operations, v, "MetadataRequest.include_topic_authorized_operations"); } else { e.absent(self.include_topic_authorized_operations, "MetadataRequest.include_topic_authorized_operations"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -82,14 +82,14 @@ impl Wire for MetadataRequestTopic {
             topic_id: if v.number >= 10 { d.read(v, "MetadataRequestTopic.topic_id")? } else { Uuid::ZERO },
             name: if v.number >= 10 { d.read(v, "MetadataRequestTopic.name")? } else { Some(d.read(v, "MetadataRequestTopic.name")?) },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 10 { e.write(&self.topic_id, v, "MetadataRequestTopic.topic_id"); }
         if v.number >= 10 { e.write(&self.name, v, "MetadataRequestTopic.name"); } else { e.required(self.name.as_ref(), v, "MetadataRequestTopic.name"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -52,7 +52,7 @@ impl Wire for MetadataResponse {
             cluster_authorized_operations: if (8..=10).contains(&v.number) { d.read(v, "MetadataResponse.cluster_authorized_operations")? } else { -2147483648 },
             error_code: if v.number >= 13 { d.read(v, "MetadataResponse.error_code")? } else { ErrorCode::NONE },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -64,7 +64,7 @@ impl Wire for MetadataResponse {
         e.write(&self.topics, v, "MetadataResponse.topics");
         if (8..=10).contains(&v.number) { e.write(&self.cluster_authorized_operations, v, "MetadataResponse.cluster_authorized_operations"); } else { e.absent(self.cluster_authorized_operations != -2147483648, "MetadataResponse.cluster_authorized_operations"); }
         if v.number >= 13 { e.write(&self.error_code, v, "MetadataResponse.error_code"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -112,7 +112,7 @@ impl Wire for MetadataResponseTopic {
             partitions: d.read(v, "MetadataResponseTopic.partitions")?,
             topic_authorized_operations: if v.number >= 8 { d.read(v, "MetadataResponseTopic.topic_authorized_operations")? } else { -2147483648 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -123,7 +123,7 @@ impl Wire for MetadataResponseTopic {
         if v.number >= 1 { e.write(&self.is_internal, v, "MetadataResponseTopic.is_internal"); }
         e.write(&self.partitions, v, "MetadataResponseTopic.partitions");
         if v.number >= 8 { e.write(&self.topic_authorized_operations, v, "MetadataResponseTopic.topic_authorized_operations"); } else { e.absent(self.topic_authorized_operations != -2147483648, "MetadataResponseTopic.topic_authorized_operations"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -173,7 +173,7 @@ impl Wire for MetadataResponsePartition {
             isr_nodes: d.read(v, "MetadataResponsePartition.isr_nodes")?,
             offline_replicas: if v.number >= 5 { d.read(v, "MetadataResponsePartition.offline_replicas")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -185,7 +185,7 @@ impl Wire for MetadataResponsePartition {
         e.write(&self.replica_nodes, v, "MetadataResponsePartition.replica_nodes");
         e.write(&self.isr_nodes, v, "MetadataResponsePartition.isr_nodes");
         if v.number >= 5 { e.write(&self.offline_replicas, v, "MetadataResponsePartition.offline_replicas"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -214,7 +214,7 @@ impl Wire for MetadataResponseBroker {
             port: d.read(v, "MetadataResponseBroker.port")?,
             rack: if v.number >= 1 { d.read(v, "MetadataResponseBroker.rack")? } else { None },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -223,7 +223,7 @@ impl Wire for MetadataResponseBroker {
         e.write(&self.host, v, "MetadataResponseBroker.host");
         e.write(&self.port, v, "MetadataResponseBroker.port");
         if v.number >= 1 { e.write(&self.rack, v, "MetadataResponseBroker.rack"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -45,7 +45,7 @@ impl Wire for OffsetCommitRequest {
             retention_time_ms: if v.number <= 4 { d.read(v, "OffsetCommitRequest.retention_time_ms")? } else { -1 },
             topics: d.read(v, "OffsetCommitRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -56,7 +56,7 @@ impl Wire for OffsetCommitRequest {
         if v.number >= 7 { e.write(&self.group_instance_id, v, "OffsetCommitRequest.group_instance_id"); } else { e.absent(self.group_instance_id.is_some(), "OffsetCommitRequest.group_instance_id"); }
         if v.number <= 4 { e.write(&self.retention_time_ms, v, "OffsetCommitRequest.retention_time_ms"); }
         e.write(&self.topics, v, "OffsetCommitRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -83,7 +83,7 @@ impl Wire for OffsetCommitRequestTopic {
             topic_id: if v.number >= 10 { d.read(v, "OffsetCommitRequestTopic.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "OffsetCommitRequestTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for OffsetCommitRequestTopic {
         if v.number <= 9 { e.write(&self.name, v, "OffsetCommitRequestTopic.name"); }
         if v.number >= 10 { e.write(&self.topic_id, v, "OffsetCommitRequestTopic.topic_id"); }
         e.write(&self.partitions, v, "OffsetCommitRequestTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -130,7 +130,7 @@ impl Wire for OffsetCommitRequestPartition {
             committed_leader_epoch: if v.number >= 6 { d.read(v, "OffsetCommitRequestPartition.committed_leader_epoch")? } else { -1 },
             committed_metadata: d.read(v, "OffsetCommitRequestPartition.committed_metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -139,7 +139,7 @@ impl Wire for OffsetCommitRequestPartition {
         e.write(&self.committed_offset, v, "OffsetCommitRequestPartition.committed_offset");
         if v.number >= 6 { e.write(&self.committed_leader_epoch, v, "OffsetCommitRequestPartition.committed_leader_epoch"); }
         e.write(&self.committed_metadata, v, "OffsetCommitRequestPartition.committed_metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

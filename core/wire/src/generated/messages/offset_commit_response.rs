@@ -23,14 +23,14 @@ impl Wire for OffsetCommitResponse {
             throttle_time_ms: if v.number >= 3 { d.read(v, "OffsetCommitResponse.throttle_time_ms")? } else { 0 },
             topics: d.read(v, "OffsetCommitResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 3 { e.write(&self.throttle_time_ms, v, "OffsetCommitResponse.throttle_time_ms"); }
         e.write(&self.topics, v, "OffsetCommitResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -57,7 +57,7 @@ impl Wire for OffsetCommitResponseTopic {
             topic_id: if v.number >= 10 { d.read(v, "OffsetCommitResponseTopic.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "OffsetCommitResponseTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -65,7 +65,7 @@ impl Wire for OffsetCommitResponseTopic {
         if v.number <= 9 { e.write(&self.name, v, "OffsetCommitResponseTopic.name"); }
         if v.number >= 10 { e.write(&self.topic_id, v, "OffsetCommitResponseTopic.topic_id"); }
         e.write(&self.partitions, v, "OffsetCommitResponseTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -89,14 +89,14 @@ impl Wire for OffsetCommitResponsePartition {
             partition_index: d.read(v, "OffsetCommitResponsePartition.partition_index")?,
             error_code: d.read(v, "OffsetCommitResponsePartition.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "OffsetCommitResponsePartition.partition_index");
         e.write(&self.error_code, v, "OffsetCommitResponsePartition.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

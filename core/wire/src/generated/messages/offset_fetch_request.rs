@@ -43,7 +43,7 @@ impl Wire for OffsetFetchRequest {
             groups: if v.number >= 8 { d.read(v, "OffsetFetchRequest.groups")? } else { Vec::new() },
             require_stable: if v.number >= 7 { d.read(v, "OffsetFetchRequest.require_stable")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -52,7 +52,7 @@ impl Wire for OffsetFetchRequest {
         if v.number <= 7 { if v.number >= 2 { e.write(&self.topics, v, "OffsetFetchRequest.topics"); } else { e.required(self.topics.as_ref(), v, "OffsetFetchRequest.topics"); } } else { e.absent(self.topics.as_ref().is_none_or(|x| !x.is_empty()), "OffsetFetchRequest.topics"); }
         if v.number >= 8 { e.write(&self.groups, v, "OffsetFetchRequest.groups"); } else { e.absent(!self.groups.is_empty(), "OffsetFetchRequest.groups"); }
         if v.number >= 7 { e.write(&self.require_stable, v, "OffsetFetchRequest.require_stable"); } else { e.absent(self.require_stable, "OffsetFetchRequest.require_stable"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -91,7 +91,7 @@ impl Wire for OffsetFetchRequestGroup {
             member_epoch: if v.number >= 9 { d.read(v, "OffsetFetchRequestGroup.member_epoch")? } else { -1 },
             topics: d.read(v, "OffsetFetchRequestGroup.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for OffsetFetchRequestGroup {
         if v.number >= 9 { e.write(&self.member_id, v, "OffsetFetchRequestGroup.member_id"); }
         if v.number >= 9 { e.write(&self.member_epoch, v, "OffsetFetchRequestGroup.member_epoch"); }
         e.write(&self.topics, v, "OffsetFetchRequestGroup.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -126,7 +126,7 @@ impl Wire for OffsetFetchRequestTopics {
             topic_id: if v.number >= 10 { d.read(v, "OffsetFetchRequestTopics.topic_id")? } else { Uuid::ZERO },
             partition_indexes: d.read(v, "OffsetFetchRequestTopics.partition_indexes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -134,7 +134,7 @@ impl Wire for OffsetFetchRequestTopics {
         if v.number <= 9 { e.write(&self.name, v, "OffsetFetchRequestTopics.name"); }
         if v.number >= 10 { e.write(&self.topic_id, v, "OffsetFetchRequestTopics.topic_id"); }
         e.write(&self.partition_indexes, v, "OffsetFetchRequestTopics.partition_indexes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -158,14 +158,14 @@ impl Wire for OffsetFetchRequestTopic {
             name: d.read(v, "OffsetFetchRequestTopic.name")?,
             partition_indexes: d.read(v, "OffsetFetchRequestTopic.partition_indexes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "OffsetFetchRequestTopic.name");
         e.write(&self.partition_indexes, v, "OffsetFetchRequestTopic.partition_indexes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

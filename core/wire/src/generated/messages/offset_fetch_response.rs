@@ -29,7 +29,7 @@ impl Wire for OffsetFetchResponse {
             error_code: if (2..=7).contains(&v.number) { d.read(v, "OffsetFetchResponse.error_code")? } else { ErrorCode::NONE },
             groups: if v.number >= 8 { d.read(v, "OffsetFetchResponse.groups")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -38,7 +38,7 @@ impl Wire for OffsetFetchResponse {
         if v.number <= 7 { e.write(&self.topics, v, "OffsetFetchResponse.topics"); } else { e.absent(!self.topics.is_empty(), "OffsetFetchResponse.topics"); }
         if (2..=7).contains(&v.number) { e.write(&self.error_code, v, "OffsetFetchResponse.error_code"); }
         if v.number >= 8 { e.write(&self.groups, v, "OffsetFetchResponse.groups"); } else { e.absent(!self.groups.is_empty(), "OffsetFetchResponse.groups"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -61,7 +61,7 @@ impl Wire for OffsetFetchResponseGroup {
             topics: d.read(v, "OffsetFetchResponseGroup.topics")?,
             error_code: d.read(v, "OffsetFetchResponseGroup.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -69,7 +69,7 @@ impl Wire for OffsetFetchResponseGroup {
         e.write(&self.group_id, v, "OffsetFetchResponseGroup.group_id");
         e.write(&self.topics, v, "OffsetFetchResponseGroup.topics");
         e.write(&self.error_code, v, "OffsetFetchResponseGroup.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -95,7 +95,7 @@ impl Wire for OffsetFetchResponseTopics {
             topic_id: if v.number >= 10 { d.read(v, "OffsetFetchResponseTopics.topic_id")? } else { Uuid::ZERO },
             partitions: d.read(v, "OffsetFetchResponseTopics.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -103,7 +103,7 @@ impl Wire for OffsetFetchResponseTopics {
         if v.number <= 9 { e.write(&self.name, v, "OffsetFetchResponseTopics.name"); }
         if v.number >= 10 { e.write(&self.topic_id, v, "OffsetFetchResponseTopics.topic_id"); }
         e.write(&self.partitions, v, "OffsetFetchResponseTopics.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -142,7 +142,7 @@ impl Wire for OffsetFetchResponsePartitions {
             metadata: d.read(v, "OffsetFetchResponsePartitions.metadata")?,
             error_code: d.read(v, "OffsetFetchResponsePartitions.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -152,7 +152,7 @@ impl Wire for OffsetFetchResponsePartitions {
         e.write(&self.committed_leader_epoch, v, "OffsetFetchResponsePartitions.committed_leader_epoch");
         e.write(&self.metadata, v, "OffsetFetchResponsePartitions.metadata");
         e.write(&self.error_code, v, "OffsetFetchResponsePartitions.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -176,14 +176,14 @@ impl Wire for OffsetFetchResponseTopic {
             name: d.read(v, "OffsetFetchResponseTopic.name")?,
             partitions: d.read(v, "OffsetFetchResponseTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "OffsetFetchResponseTopic.name");
         e.write(&self.partitions, v, "OffsetFetchResponseTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -225,7 +225,7 @@ impl Wire for OffsetFetchResponsePartition {
             metadata: d.read(v, "OffsetFetchResponsePartition.metadata")?,
             error_code: d.read(v, "OffsetFetchResponsePartition.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -235,7 +235,7 @@ impl Wire for OffsetFetchResponsePartition {
         if v.number >= 5 { e.write(&self.committed_leader_epoch, v, "OffsetFetchResponsePartition.committed_leader_epoch"); }
         e.write(&self.metadata, v, "OffsetFetchResponsePartition.metadata");
         e.write(&self.error_code, v, "OffsetFetchResponsePartition.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -32,14 +32,14 @@ impl Wire for OffsetForLeaderEpochRequest {
             replica_id: if v.number >= 3 { d.read(v, "OffsetForLeaderEpochRequest.replica_id")? } else { -2 },
             topics: d.read(v, "OffsetForLeaderEpochRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         if v.number >= 3 { e.write(&self.replica_id, v, "OffsetForLeaderEpochRequest.replica_id"); }
         e.write(&self.topics, v, "OffsetForLeaderEpochRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -63,14 +63,14 @@ impl Wire for OffsetForLeaderTopic {
             topic: d.read(v, "OffsetForLeaderTopic.topic")?,
             partitions: d.read(v, "OffsetForLeaderTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "OffsetForLeaderTopic.topic");
         e.write(&self.partitions, v, "OffsetForLeaderTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -106,7 +106,7 @@ impl Wire for OffsetForLeaderPartition {
             current_leader_epoch: d.read(v, "OffsetForLeaderPartition.current_leader_epoch")?,
             leader_epoch: d.read(v, "OffsetForLeaderPartition.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -114,7 +114,7 @@ impl Wire for OffsetForLeaderPartition {
         e.write(&self.partition, v, "OffsetForLeaderPartition.partition");
         e.write(&self.current_leader_epoch, v, "OffsetForLeaderPartition.current_leader_epoch");
         e.write(&self.leader_epoch, v, "OffsetForLeaderPartition.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for OffsetForLeaderEpochResponse {
             throttle_time_ms: d.read(v, "OffsetForLeaderEpochResponse.throttle_time_ms")?,
             topics: d.read(v, "OffsetForLeaderEpochResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "OffsetForLeaderEpochResponse.throttle_time_ms");
         e.write(&self.topics, v, "OffsetForLeaderEpochResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for OffsetForLeaderTopicResult {
             topic: d.read(v, "OffsetForLeaderTopicResult.topic")?,
             partitions: d.read(v, "OffsetForLeaderTopicResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "OffsetForLeaderTopicResult.topic");
         e.write(&self.partitions, v, "OffsetForLeaderTopicResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -99,7 +99,7 @@ impl Wire for EpochEndOffset {
             leader_epoch: d.read(v, "EpochEndOffset.leader_epoch")?,
             end_offset: d.read(v, "EpochEndOffset.end_offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -108,7 +108,7 @@ impl Wire for EpochEndOffset {
         e.write(&self.partition, v, "EpochEndOffset.partition");
         e.write(&self.leader_epoch, v, "EpochEndOffset.leader_epoch");
         e.write(&self.end_offset, v, "EpochEndOffset.end_offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -26,7 +26,7 @@ impl Wire for ProduceRequest {
             timeout_ms: d.read(v, "ProduceRequest.timeout_ms")?,
             topic_data: d.read(v, "ProduceRequest.topic_data")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for ProduceRequest {
         e.write(&self.acks, v, "ProduceRequest.acks");
         e.write(&self.timeout_ms, v, "ProduceRequest.timeout_ms");
         e.write(&self.topic_data, v, "ProduceRequest.topic_data");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -62,7 +62,7 @@ impl Wire for TopicProduceData {
             topic_id: if v.number >= 13 { d.read(v, "TopicProduceData.topic_id")? } else { Uuid::ZERO },
             partition_data: d.read(v, "TopicProduceData.partition_data")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -70,7 +70,7 @@ impl Wire for TopicProduceData {
         if v.number <= 12 { e.write(&self.name, v, "TopicProduceData.name"); }
         if v.number >= 13 { e.write(&self.topic_id, v, "TopicProduceData.topic_id"); }
         e.write(&self.partition_data, v, "TopicProduceData.partition_data");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -103,14 +103,14 @@ impl Wire for PartitionProduceData {
             index: d.read(v, "PartitionProduceData.index")?,
             records: d.read(v, "PartitionProduceData.records")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.index, v, "PartitionProduceData.index");
         e.write(&self.records, v, "PartitionProduceData.records");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

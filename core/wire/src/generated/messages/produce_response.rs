@@ -65,7 +65,7 @@ impl Wire for NodeEndpoint {
             port: d.read(v, "NodeEndpoint.port")?,
             rack: d.read(v, "NodeEndpoint.rack")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -74,7 +74,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
         e.write(&self.rack, v, "NodeEndpoint.rack");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -101,7 +101,7 @@ impl Wire for TopicProduceResponse {
             topic_id: if v.number >= 13 { d.read(v, "TopicProduceResponse.topic_id")? } else { Uuid::ZERO },
             partition_responses: d.read(v, "TopicProduceResponse.partition_responses")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -109,7 +109,7 @@ impl Wire for TopicProduceResponse {
         if v.number <= 12 { e.write(&self.name, v, "TopicProduceResponse.name"); }
         if v.number >= 13 { e.write(&self.topic_id, v, "TopicProduceResponse.topic_id"); }
         e.write(&self.partition_responses, v, "TopicProduceResponse.partition_responses");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -213,14 +213,14 @@ impl Wire for LeaderIdAndEpoch {
             leader_id: d.read(v, "LeaderIdAndEpoch.leader_id")?,
             leader_epoch: d.read(v, "LeaderIdAndEpoch.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.leader_id, v, "LeaderIdAndEpoch.leader_id");
         e.write(&self.leader_epoch, v, "LeaderIdAndEpoch.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -241,14 +241,14 @@ impl Wire for BatchIndexAndErrorMessage {
             batch_index: d.read(v, "BatchIndexAndErrorMessage.batch_index")?,
             batch_index_error_message: d.read(v, "BatchIndexAndErrorMessage.batch_index_error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.batch_index, v, "BatchIndexAndErrorMessage.batch_index");
         e.write(&self.batch_index_error_message, v, "BatchIndexAndErrorMessage.batch_index_error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -25,7 +25,7 @@ impl Wire for PushTelemetryRequest {
             compression_type: d.read(v, "PushTelemetryRequest.compression_type")?,
             metrics: d.read(v, "PushTelemetryRequest.metrics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for PushTelemetryRequest {
         e.write(&self.terminating, v, "PushTelemetryRequest.terminating");
         e.write(&self.compression_type, v, "PushTelemetryRequest.compression_type");
         e.write(&self.metrics, v, "PushTelemetryRequest.metrics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for PushTelemetryResponse {
             throttle_time_ms: d.read(v, "PushTelemetryResponse.throttle_time_ms")?,
             error_code: d.read(v, "PushTelemetryResponse.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "PushTelemetryResponse.throttle_time_ms");
         e.write(&self.error_code, v, "PushTelemetryResponse.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for ReadShareGroupStateRequest {
             group_id: d.read(v, "ReadShareGroupStateRequest.group_id")?,
             topics: d.read(v, "ReadShareGroupStateRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "ReadShareGroupStateRequest.group_id");
         e.write(&self.topics, v, "ReadShareGroupStateRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for ReadStateData {
             topic_id: d.read(v, "ReadStateData.topic_id")?,
             partitions: d.read(v, "ReadStateData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ReadStateData.topic_id");
         e.write(&self.partitions, v, "ReadStateData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -75,14 +75,14 @@ impl Wire for PartitionData {
             partition: d.read(v, "PartitionData.partition")?,
             leader_epoch: d.read(v, "PartitionData.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition, v, "PartitionData.partition");
         e.write(&self.leader_epoch, v, "PartitionData.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

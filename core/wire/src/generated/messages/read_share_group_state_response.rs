@@ -17,13 +17,13 @@ impl Wire for ReadShareGroupStateResponse {
         let this = Self {
             results: d.read(v, "ReadShareGroupStateResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.results, v, "ReadShareGroupStateResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for ReadStateResult {
             topic_id: d.read(v, "ReadStateResult.topic_id")?,
             partitions: d.read(v, "ReadStateResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ReadStateResult.topic_id");
         e.write(&self.partitions, v, "ReadStateResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -80,7 +80,7 @@ impl Wire for PartitionResult {
             start_offset: d.read(v, "PartitionResult.start_offset")?,
             state_batches: d.read(v, "PartitionResult.state_batches")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for PartitionResult {
         e.write(&self.state_epoch, v, "PartitionResult.state_epoch");
         e.write(&self.start_offset, v, "PartitionResult.start_offset");
         e.write(&self.state_batches, v, "PartitionResult.state_batches");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -116,7 +116,7 @@ impl Wire for StateBatch {
             delivery_state: d.read(v, "StateBatch.delivery_state")?,
             delivery_count: d.read(v, "StateBatch.delivery_count")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -125,7 +125,7 @@ impl Wire for StateBatch {
         e.write(&self.last_offset, v, "StateBatch.last_offset");
         e.write(&self.delivery_state, v, "StateBatch.delivery_state");
         e.write(&self.delivery_count, v, "StateBatch.delivery_count");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

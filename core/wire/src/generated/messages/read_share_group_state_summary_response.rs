@@ -17,13 +17,13 @@ impl Wire for ReadShareGroupStateSummaryResponse {
         let this = Self {
             results: d.read(v, "ReadShareGroupStateSummaryResponse.results")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.results, v, "ReadShareGroupStateSummaryResponse.results");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for ReadStateSummaryResult {
             topic_id: d.read(v, "ReadStateSummaryResult.topic_id")?,
             partitions: d.read(v, "ReadStateSummaryResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ReadStateSummaryResult.topic_id");
         e.write(&self.partitions, v, "ReadStateSummaryResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -99,7 +99,7 @@ impl Wire for PartitionResult {
             start_offset: d.read(v, "PartitionResult.start_offset")?,
             delivery_complete_count: if v.number >= 1 { d.read(v, "PartitionResult.delivery_complete_count")? } else { -1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -111,7 +111,7 @@ impl Wire for PartitionResult {
         e.write(&self.leader_epoch, v, "PartitionResult.leader_epoch");
         e.write(&self.start_offset, v, "PartitionResult.start_offset");
         if v.number >= 1 { e.write(&self.delivery_complete_count, v, "PartitionResult.delivery_complete_count"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for RemoveRaftVoterRequest {
             voter_id: d.read(v, "RemoveRaftVoterRequest.voter_id")?,
             voter_directory_id: d.read(v, "RemoveRaftVoterRequest.voter_directory_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for RemoveRaftVoterRequest {
         e.write(&self.cluster_id, v, "RemoveRaftVoterRequest.cluster_id");
         e.write(&self.voter_id, v, "RemoveRaftVoterRequest.voter_id");
         e.write(&self.voter_directory_id, v, "RemoveRaftVoterRequest.voter_directory_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for RemoveRaftVoterResponse {
             error_code: d.read(v, "RemoveRaftVoterResponse.error_code")?,
             error_message: d.read(v, "RemoveRaftVoterResponse.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for RemoveRaftVoterResponse {
         e.write(&self.throttle_time_ms, v, "RemoveRaftVoterResponse.throttle_time_ms");
         e.write(&self.error_code, v, "RemoveRaftVoterResponse.error_code");
         e.write(&self.error_message, v, "RemoveRaftVoterResponse.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for RenewDelegationTokenRequest {
             hmac: d.read(v, "RenewDelegationTokenRequest.hmac")?,
             renew_period_ms: d.read(v, "RenewDelegationTokenRequest.renew_period_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.hmac, v, "RenewDelegationTokenRequest.hmac");
         e.write(&self.renew_period_ms, v, "RenewDelegationTokenRequest.renew_period_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -24,7 +24,7 @@ impl Wire for RenewDelegationTokenResponse {
             expiry_timestamp_ms: d.read(v, "RenewDelegationTokenResponse.expiry_timestamp_ms")?,
             throttle_time_ms: d.read(v, "RenewDelegationTokenResponse.throttle_time_ms")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for RenewDelegationTokenResponse {
         e.write(&self.error_code, v, "RenewDelegationTokenResponse.error_code");
         e.write(&self.expiry_timestamp_ms, v, "RenewDelegationTokenResponse.expiry_timestamp_ms");
         e.write(&self.throttle_time_ms, v, "RenewDelegationTokenResponse.throttle_time_ms");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -37,7 +37,7 @@ impl Wire for RequestHeader {
             correlation_id: d.read(v, "RequestHeader.correlation_id")?,
             client_id: d.read(v.inflexible(), "RequestHeader.client_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for RequestHeader {
         e.write(&self.request_api_version, v, "RequestHeader.request_api_version");
         e.write(&self.correlation_id, v, "RequestHeader.correlation_id");
         e.write(&self.client_id, v.inflexible(), "RequestHeader.client_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -20,13 +20,13 @@ impl Wire for ResponseHeader {
         let this = Self {
             correlation_id: d.read(v, "ResponseHeader.correlation_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.correlation_id, v, "ResponseHeader.correlation_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

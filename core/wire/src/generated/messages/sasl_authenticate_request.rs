@@ -20,13 +20,13 @@ impl Wire for SaslAuthenticateRequest {
         let this = Self {
             auth_bytes: d.read(v, "SaslAuthenticateRequest.auth_bytes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.auth_bytes, v, "SaslAuthenticateRequest.auth_bytes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

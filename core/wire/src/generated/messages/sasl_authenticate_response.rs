@@ -38,7 +38,7 @@ impl Wire for SaslAuthenticateResponse {
             auth_bytes: d.read(v, "SaslAuthenticateResponse.auth_bytes")?,
             session_lifetime_ms: if v.number >= 1 { d.read(v, "SaslAuthenticateResponse.session_lifetime_ms")? } else { 0 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -47,7 +47,7 @@ impl Wire for SaslAuthenticateResponse {
         e.write(&self.error_message, v, "SaslAuthenticateResponse.error_message");
         e.write(&self.auth_bytes, v, "SaslAuthenticateResponse.auth_bytes");
         if v.number >= 1 { e.write(&self.session_lifetime_ms, v, "SaslAuthenticateResponse.session_lifetime_ms"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -40,7 +40,7 @@ impl Wire for ShareAcknowledgeRequest {
             is_renew_ack: if v.number >= 2 { d.read(v, "ShareAcknowledgeRequest.is_renew_ack")? } else { false },
             topics: d.read(v, "ShareAcknowledgeRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -50,7 +50,7 @@ impl Wire for ShareAcknowledgeRequest {
         e.write(&self.share_session_epoch, v, "ShareAcknowledgeRequest.share_session_epoch");
         if v.number >= 2 { e.write(&self.is_renew_ack, v, "ShareAcknowledgeRequest.is_renew_ack"); } else { e.absent(self.is_renew_ack, "ShareAcknowledgeRequest.is_renew_ack"); }
         e.write(&self.topics, v, "ShareAcknowledgeRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -71,14 +71,14 @@ impl Wire for AcknowledgeTopic {
             topic_id: d.read(v, "AcknowledgeTopic.topic_id")?,
             partitions: d.read(v, "AcknowledgeTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "AcknowledgeTopic.topic_id");
         e.write(&self.partitions, v, "AcknowledgeTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -99,14 +99,14 @@ impl Wire for AcknowledgePartition {
             partition_index: d.read(v, "AcknowledgePartition.partition_index")?,
             acknowledgement_batches: d.read(v, "AcknowledgePartition.acknowledgement_batches")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "AcknowledgePartition.partition_index");
         e.write(&self.acknowledgement_batches, v, "AcknowledgePartition.acknowledgement_batches");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -129,7 +129,7 @@ impl Wire for AcknowledgementBatch {
             last_offset: d.read(v, "AcknowledgementBatch.last_offset")?,
             acknowledge_types: d.read(v, "AcknowledgementBatch.acknowledge_types")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -137,7 +137,7 @@ impl Wire for AcknowledgementBatch {
         e.write(&self.first_offset, v, "AcknowledgementBatch.first_offset");
         e.write(&self.last_offset, v, "AcknowledgementBatch.last_offset");
         e.write(&self.acknowledge_types, v, "AcknowledgementBatch.acknowledge_types");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

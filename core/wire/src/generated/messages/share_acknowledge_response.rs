@@ -30,7 +30,7 @@ impl Wire for ShareAcknowledgeResponse {
             responses: d.read(v, "ShareAcknowledgeResponse.responses")?,
             node_endpoints: d.read(v, "ShareAcknowledgeResponse.node_endpoints")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -41,7 +41,7 @@ impl Wire for ShareAcknowledgeResponse {
         if v.number >= 2 { e.write(&self.acquisition_lock_timeout_ms, v, "ShareAcknowledgeResponse.acquisition_lock_timeout_ms"); }
         e.write(&self.responses, v, "ShareAcknowledgeResponse.responses");
         e.write(&self.node_endpoints, v, "ShareAcknowledgeResponse.node_endpoints");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -66,7 +66,7 @@ impl Wire for NodeEndpoint {
             port: d.read(v, "NodeEndpoint.port")?,
             rack: d.read(v, "NodeEndpoint.rack")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -75,7 +75,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
         e.write(&self.rack, v, "NodeEndpoint.rack");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -96,14 +96,14 @@ impl Wire for ShareAcknowledgeTopicResponse {
             topic_id: d.read(v, "ShareAcknowledgeTopicResponse.topic_id")?,
             partitions: d.read(v, "ShareAcknowledgeTopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ShareAcknowledgeTopicResponse.topic_id");
         e.write(&self.partitions, v, "ShareAcknowledgeTopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -128,7 +128,7 @@ impl Wire for PartitionData {
             error_message: d.read(v, "PartitionData.error_message")?,
             current_leader: d.read(v, "PartitionData.current_leader")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -137,7 +137,7 @@ impl Wire for PartitionData {
         e.write(&self.error_code, v, "PartitionData.error_code");
         e.write(&self.error_message, v, "PartitionData.error_message");
         e.write(&self.current_leader, v, "PartitionData.current_leader");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -158,14 +158,14 @@ impl Wire for LeaderIdAndEpoch {
             leader_id: d.read(v, "LeaderIdAndEpoch.leader_id")?,
             leader_epoch: d.read(v, "LeaderIdAndEpoch.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.leader_id, v, "LeaderIdAndEpoch.leader_id");
         e.write(&self.leader_epoch, v, "LeaderIdAndEpoch.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

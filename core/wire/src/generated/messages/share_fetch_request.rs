@@ -61,7 +61,7 @@ impl Wire for ShareFetchRequest {
             topics: d.read(v, "ShareFetchRequest.topics")?,
             forgotten_topics_data: d.read(v, "ShareFetchRequest.forgotten_topics_data")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -78,7 +78,7 @@ impl Wire for ShareFetchRequest {
         if v.number >= 2 { e.write(&self.is_renew_ack, v, "ShareFetchRequest.is_renew_ack"); } else { e.absent(self.is_renew_ack, "ShareFetchRequest.is_renew_ack"); }
         e.write(&self.topics, v, "ShareFetchRequest.topics");
         e.write(&self.forgotten_topics_data, v, "ShareFetchRequest.forgotten_topics_data");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -99,14 +99,14 @@ impl Wire for ForgottenTopic {
             topic_id: d.read(v, "ForgottenTopic.topic_id")?,
             partitions: d.read(v, "ForgottenTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ForgottenTopic.topic_id");
         e.write(&self.partitions, v, "ForgottenTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -127,14 +127,14 @@ impl Wire for FetchTopic {
             topic_id: d.read(v, "FetchTopic.topic_id")?,
             partitions: d.read(v, "FetchTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "FetchTopic.topic_id");
         e.write(&self.partitions, v, "FetchTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -155,14 +155,14 @@ impl Wire for FetchPartition {
             partition_index: d.read(v, "FetchPartition.partition_index")?,
             acknowledgement_batches: d.read(v, "FetchPartition.acknowledgement_batches")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "FetchPartition.partition_index");
         e.write(&self.acknowledgement_batches, v, "FetchPartition.acknowledgement_batches");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -185,7 +185,7 @@ impl Wire for AcknowledgementBatch {
             last_offset: d.read(v, "AcknowledgementBatch.last_offset")?,
             acknowledge_types: d.read(v, "AcknowledgementBatch.acknowledge_types")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -193,7 +193,7 @@ impl Wire for AcknowledgementBatch {
         e.write(&self.first_offset, v, "AcknowledgementBatch.first_offset");
         e.write(&self.last_offset, v, "AcknowledgementBatch.last_offset");
         e.write(&self.acknowledge_types, v, "AcknowledgementBatch.acknowledge_types");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

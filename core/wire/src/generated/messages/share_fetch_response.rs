@@ -27,7 +27,7 @@ impl Wire for ShareFetchResponse {
             responses: d.read(v, "ShareFetchResponse.responses")?,
             node_endpoints: d.read(v, "ShareFetchResponse.node_endpoints")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -38,7 +38,7 @@ impl Wire for ShareFetchResponse {
         e.write(&self.acquisition_lock_timeout_ms, v, "ShareFetchResponse.acquisition_lock_timeout_ms");
         e.write(&self.responses, v, "ShareFetchResponse.responses");
         e.write(&self.node_endpoints, v, "ShareFetchResponse.node_endpoints");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -63,7 +63,7 @@ impl Wire for NodeEndpoint {
             port: d.read(v, "NodeEndpoint.port")?,
             rack: d.read(v, "NodeEndpoint.rack")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -72,7 +72,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
         e.write(&self.rack, v, "NodeEndpoint.rack");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -93,14 +93,14 @@ impl Wire for ShareFetchableTopicResponse {
             topic_id: d.read(v, "ShareFetchableTopicResponse.topic_id")?,
             partitions: d.read(v, "ShareFetchableTopicResponse.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "ShareFetchableTopicResponse.topic_id");
         e.write(&self.partitions, v, "ShareFetchableTopicResponse.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -133,7 +133,7 @@ impl Wire for PartitionData {
             records: d.read(v, "PartitionData.records")?,
             acquired_records: d.read(v, "PartitionData.acquired_records")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -146,7 +146,7 @@ impl Wire for PartitionData {
         e.write(&self.current_leader, v, "PartitionData.current_leader");
         e.write(&self.records, v, "PartitionData.records");
         e.write(&self.acquired_records, v, "PartitionData.acquired_records");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -169,7 +169,7 @@ impl Wire for AcquiredRecords {
             last_offset: d.read(v, "AcquiredRecords.last_offset")?,
             delivery_count: d.read(v, "AcquiredRecords.delivery_count")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -177,7 +177,7 @@ impl Wire for AcquiredRecords {
         e.write(&self.first_offset, v, "AcquiredRecords.first_offset");
         e.write(&self.last_offset, v, "AcquiredRecords.last_offset");
         e.write(&self.delivery_count, v, "AcquiredRecords.delivery_count");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -198,14 +198,14 @@ impl Wire for LeaderIdAndEpoch {
             leader_id: d.read(v, "LeaderIdAndEpoch.leader_id")?,
             leader_epoch: d.read(v, "LeaderIdAndEpoch.leader_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.leader_id, v, "LeaderIdAndEpoch.leader_id");
         e.write(&self.leader_epoch, v, "LeaderIdAndEpoch.leader_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for ShareGroupDescribeRequest {
             group_ids: d.read(v, "ShareGroupDescribeRequest.group_ids")?,
             include_authorized_operations: d.read(v, "ShareGroupDescribeRequest.include_authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_ids, v, "ShareGroupDescribeRequest.group_ids");
         e.write(&self.include_authorized_operations, v, "ShareGroupDescribeRequest.include_authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

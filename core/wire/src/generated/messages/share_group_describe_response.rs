@@ -19,14 +19,14 @@ impl Wire for ShareGroupDescribeResponse {
             throttle_time_ms: d.read(v, "ShareGroupDescribeResponse.throttle_time_ms")?,
             groups: d.read(v, "ShareGroupDescribeResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "ShareGroupDescribeResponse.throttle_time_ms");
         e.write(&self.groups, v, "ShareGroupDescribeResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,7 +77,7 @@ impl Wire for DescribedGroup {
             members: d.read(v, "DescribedGroup.members")?,
             authorized_operations: d.read(v, "DescribedGroup.authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for DescribedGroup {
         e.write(&self.assignor_name, v, "DescribedGroup.assignor_name");
         e.write(&self.members, v, "DescribedGroup.members");
         e.write(&self.authorized_operations, v, "DescribedGroup.authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -122,7 +122,7 @@ impl Wire for Member {
             subscribed_topic_names: d.read(v, "Member.subscribed_topic_names")?,
             assignment: d.read(v, "Member.assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -134,7 +134,7 @@ impl Wire for Member {
         e.write(&self.client_host, v, "Member.client_host");
         e.write(&self.subscribed_topic_names, v, "Member.subscribed_topic_names");
         e.write(&self.assignment, v, "Member.assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -153,13 +153,13 @@ impl Wire for Assignment {
         let this = Self {
             topic_partitions: d.read(v, "Assignment.topic_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_partitions, v, "Assignment.topic_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -182,7 +182,7 @@ impl Wire for TopicPartitions {
             topic_name: d.read(v, "TopicPartitions.topic_name")?,
             partitions: d.read(v, "TopicPartitions.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -190,7 +190,7 @@ impl Wire for TopicPartitions {
         e.write(&self.topic_id, v, "TopicPartitions.topic_id");
         e.write(&self.topic_name, v, "TopicPartitions.topic_name");
         e.write(&self.partitions, v, "TopicPartitions.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

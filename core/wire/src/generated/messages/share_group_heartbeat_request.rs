@@ -25,7 +25,7 @@ impl Wire for ShareGroupHeartbeatRequest {
             rack_id: d.read(v, "ShareGroupHeartbeatRequest.rack_id")?,
             subscribed_topic_names: d.read(v, "ShareGroupHeartbeatRequest.subscribed_topic_names")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for ShareGroupHeartbeatRequest {
         e.write(&self.member_epoch, v, "ShareGroupHeartbeatRequest.member_epoch");
         e.write(&self.rack_id, v, "ShareGroupHeartbeatRequest.rack_id");
         e.write(&self.subscribed_topic_names, v, "ShareGroupHeartbeatRequest.subscribed_topic_names");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

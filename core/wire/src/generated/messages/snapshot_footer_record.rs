@@ -17,13 +17,13 @@ impl Wire for SnapshotFooterRecord {
         let this = Self {
             version: d.read(v, "SnapshotFooterRecord.version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.version, v, "SnapshotFooterRecord.version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for SnapshotHeaderRecord {
             version: d.read(v, "SnapshotHeaderRecord.version")?,
             last_contained_log_timestamp: d.read(v, "SnapshotHeaderRecord.last_contained_log_timestamp")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.version, v, "SnapshotHeaderRecord.version");
         e.write(&self.last_contained_log_timestamp, v, "SnapshotHeaderRecord.last_contained_log_timestamp");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for StreamsGroupDescribeResponse {
             throttle_time_ms: d.read(v, "StreamsGroupDescribeResponse.throttle_time_ms")?,
             groups: d.read(v, "StreamsGroupDescribeResponse.groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "StreamsGroupDescribeResponse.throttle_time_ms");
         e.write(&self.groups, v, "StreamsGroupDescribeResponse.groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,7 +77,7 @@ impl Wire for DescribedGroup {
             members: d.read(v, "DescribedGroup.members")?,
             authorized_operations: d.read(v, "DescribedGroup.authorized_operations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -91,7 +91,7 @@ impl Wire for DescribedGroup {
         e.write(&self.topology, v, "DescribedGroup.topology");
         e.write(&self.members, v, "DescribedGroup.members");
         e.write(&self.authorized_operations, v, "DescribedGroup.authorized_operations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -138,7 +138,7 @@ impl Wire for Member {
             target_assignment: d.read(v, "Member.target_assignment")?,
             is_classic: d.read(v, "Member.is_classic")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -158,7 +158,7 @@ impl Wire for Member {
         e.write(&self.assignment, v, "Member.assignment");
         e.write(&self.target_assignment, v, "Member.target_assignment");
         e.write(&self.is_classic, v, "Member.is_classic");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -179,14 +179,14 @@ impl Wire for Topology {
             epoch: d.read(v, "Topology.epoch")?,
             subtopologies: d.read(v, "Topology.subtopologies")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.epoch, v, "Topology.epoch");
         e.write(&self.subtopologies, v, "Topology.subtopologies");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -215,7 +215,7 @@ impl Wire for Subtopology {
             state_changelog_topics: d.read(v, "Subtopology.state_changelog_topics")?,
             repartition_source_topics: d.read(v, "Subtopology.repartition_source_topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -225,7 +225,7 @@ impl Wire for Subtopology {
         e.write(&self.repartition_sink_topics, v, "Subtopology.repartition_sink_topics");
         e.write(&self.state_changelog_topics, v, "Subtopology.state_changelog_topics");
         e.write(&self.repartition_source_topics, v, "Subtopology.repartition_source_topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -250,7 +250,7 @@ impl Wire for TopicInfo {
             replication_factor: d.read(v, "TopicInfo.replication_factor")?,
             topic_configs: d.read(v, "TopicInfo.topic_configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -259,7 +259,7 @@ impl Wire for TopicInfo {
         e.write(&self.partitions, v, "TopicInfo.partitions");
         e.write(&self.replication_factor, v, "TopicInfo.replication_factor");
         e.write(&self.topic_configs, v, "TopicInfo.topic_configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -280,14 +280,14 @@ impl Wire for KeyValue {
             key: d.read(v, "KeyValue.key")?,
             value: d.read(v, "KeyValue.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "KeyValue.key");
         e.write(&self.value, v, "KeyValue.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -308,14 +308,14 @@ impl Wire for TaskIds {
             subtopology_id: d.read(v, "TaskIds.subtopology_id")?,
             partitions: d.read(v, "TaskIds.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.subtopology_id, v, "TaskIds.subtopology_id");
         e.write(&self.partitions, v, "TaskIds.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -338,7 +338,7 @@ impl Wire for Assignment {
             standby_tasks: d.read(v, "Assignment.standby_tasks")?,
             warmup_tasks: d.read(v, "Assignment.warmup_tasks")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -346,7 +346,7 @@ impl Wire for Assignment {
         e.write(&self.active_tasks, v, "Assignment.active_tasks");
         e.write(&self.standby_tasks, v, "Assignment.standby_tasks");
         e.write(&self.warmup_tasks, v, "Assignment.warmup_tasks");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -369,7 +369,7 @@ impl Wire for TaskOffset {
             partition: d.read(v, "TaskOffset.partition")?,
             offset: d.read(v, "TaskOffset.offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -377,7 +377,7 @@ impl Wire for TaskOffset {
         e.write(&self.subtopology_id, v, "TaskOffset.subtopology_id");
         e.write(&self.partition, v, "TaskOffset.partition");
         e.write(&self.offset, v, "TaskOffset.offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -398,14 +398,14 @@ impl Wire for Endpoint {
             host: d.read(v, "Endpoint.host")?,
             port: d.read(v, "Endpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.host, v, "Endpoint.host");
         e.write(&self.port, v, "Endpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -73,7 +73,7 @@ impl Wire for StreamsGroupHeartbeatRequest {
             task_end_offsets: d.read(v, "StreamsGroupHeartbeatRequest.task_end_offsets")?,
             shutdown_application: d.read(v, "StreamsGroupHeartbeatRequest.shutdown_application")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -95,7 +95,7 @@ impl Wire for StreamsGroupHeartbeatRequest {
         e.write(&self.task_offsets, v, "StreamsGroupHeartbeatRequest.task_offsets");
         e.write(&self.task_end_offsets, v, "StreamsGroupHeartbeatRequest.task_end_offsets");
         e.write(&self.shutdown_application, v, "StreamsGroupHeartbeatRequest.shutdown_application");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -116,14 +116,14 @@ impl Wire for Topology {
             epoch: d.read(v, "Topology.epoch")?,
             subtopologies: d.read(v, "Topology.subtopologies")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.epoch, v, "Topology.epoch");
         e.write(&self.subtopologies, v, "Topology.subtopologies");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -156,7 +156,7 @@ impl Wire for Subtopology {
             repartition_source_topics: d.read(v, "Subtopology.repartition_source_topics")?,
             copartition_groups: d.read(v, "Subtopology.copartition_groups")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -168,7 +168,7 @@ impl Wire for Subtopology {
         e.write(&self.repartition_sink_topics, v, "Subtopology.repartition_sink_topics");
         e.write(&self.repartition_source_topics, v, "Subtopology.repartition_source_topics");
         e.write(&self.copartition_groups, v, "Subtopology.copartition_groups");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -191,7 +191,7 @@ impl Wire for CopartitionGroup {
             source_topic_regex: d.read(v, "CopartitionGroup.source_topic_regex")?,
             repartition_source_topics: d.read(v, "CopartitionGroup.repartition_source_topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -199,7 +199,7 @@ impl Wire for CopartitionGroup {
         e.write(&self.source_topics, v, "CopartitionGroup.source_topics");
         e.write(&self.source_topic_regex, v, "CopartitionGroup.source_topic_regex");
         e.write(&self.repartition_source_topics, v, "CopartitionGroup.repartition_source_topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -220,14 +220,14 @@ impl Wire for TaskIds {
             subtopology_id: d.read(v, "TaskIds.subtopology_id")?,
             partitions: d.read(v, "TaskIds.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.subtopology_id, v, "TaskIds.subtopology_id");
         e.write(&self.partitions, v, "TaskIds.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -250,7 +250,7 @@ impl Wire for TaskOffset {
             partition: d.read(v, "TaskOffset.partition")?,
             offset: d.read(v, "TaskOffset.offset")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -258,7 +258,7 @@ impl Wire for TaskOffset {
         e.write(&self.subtopology_id, v, "TaskOffset.subtopology_id");
         e.write(&self.partition, v, "TaskOffset.partition");
         e.write(&self.offset, v, "TaskOffset.offset");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -279,14 +279,14 @@ impl Wire for Endpoint {
             host: d.read(v, "Endpoint.host")?,
             port: d.read(v, "Endpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.host, v, "Endpoint.host");
         e.write(&self.port, v, "Endpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -313,7 +313,7 @@ impl Wire for TopicInfo {
             replication_factor: d.read(v, "TopicInfo.replication_factor")?,
             topic_configs: d.read(v, "TopicInfo.topic_configs")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -322,7 +322,7 @@ impl Wire for TopicInfo {
         e.write(&self.partitions, v, "TopicInfo.partitions");
         e.write(&self.replication_factor, v, "TopicInfo.replication_factor");
         e.write(&self.topic_configs, v, "TopicInfo.topic_configs");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -343,14 +343,14 @@ impl Wire for KeyValue {
             key: d.read(v, "KeyValue.key")?,
             value: d.read(v, "KeyValue.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.key, v, "KeyValue.key");
         e.write(&self.value, v, "KeyValue.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

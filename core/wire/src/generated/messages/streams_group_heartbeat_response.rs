@@ -64,7 +64,7 @@ impl Wire for StreamsGroupHeartbeatResponse {
             endpoint_information_epoch: d.read(v, "StreamsGroupHeartbeatResponse.endpoint_information_epoch")?,
             partitions_by_user_endpoint: d.read(v, "StreamsGroupHeartbeatResponse.partitions_by_user_endpoint")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -83,7 +83,7 @@ impl Wire for StreamsGroupHeartbeatResponse {
         e.write(&self.warmup_tasks, v, "StreamsGroupHeartbeatResponse.warmup_tasks");
         e.write(&self.endpoint_information_epoch, v, "StreamsGroupHeartbeatResponse.endpoint_information_epoch");
         e.write(&self.partitions_by_user_endpoint, v, "StreamsGroupHeartbeatResponse.partitions_by_user_endpoint");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -106,7 +106,7 @@ impl Wire for EndpointToPartitions {
             active_partitions: d.read(v, "EndpointToPartitions.active_partitions")?,
             standby_partitions: d.read(v, "EndpointToPartitions.standby_partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -114,7 +114,7 @@ impl Wire for EndpointToPartitions {
         e.write(&self.user_endpoint, v, "EndpointToPartitions.user_endpoint");
         e.write(&self.active_partitions, v, "EndpointToPartitions.active_partitions");
         e.write(&self.standby_partitions, v, "EndpointToPartitions.standby_partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -135,14 +135,14 @@ impl Wire for Endpoint {
             host: d.read(v, "Endpoint.host")?,
             port: d.read(v, "Endpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.host, v, "Endpoint.host");
         e.write(&self.port, v, "Endpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -163,14 +163,14 @@ impl Wire for TaskIds {
             subtopology_id: d.read(v, "TaskIds.subtopology_id")?,
             partitions: d.read(v, "TaskIds.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.subtopology_id, v, "TaskIds.subtopology_id");
         e.write(&self.partitions, v, "TaskIds.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -191,14 +191,14 @@ impl Wire for TopicPartition {
             topic: d.read(v, "TopicPartition.topic")?,
             partitions: d.read(v, "TopicPartition.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "TopicPartition.topic");
         e.write(&self.partitions, v, "TopicPartition.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -219,14 +219,14 @@ impl Wire for Status {
             status_code: d.read(v, "Status.status_code")?,
             status_detail: d.read(v, "Status.status_detail")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.status_code, v, "Status.status_code");
         e.write(&self.status_detail, v, "Status.status_detail");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -34,7 +34,7 @@ impl Wire for SyncGroupRequest {
             protocol_name: if v.number >= 5 { d.read(v, "SyncGroupRequest.protocol_name")? } else { None },
             assignments: d.read(v, "SyncGroupRequest.assignments")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for SyncGroupRequest {
         if v.number >= 5 { e.write(&self.protocol_type, v, "SyncGroupRequest.protocol_type"); }
         if v.number >= 5 { e.write(&self.protocol_name, v, "SyncGroupRequest.protocol_name"); }
         e.write(&self.assignments, v, "SyncGroupRequest.assignments");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -70,14 +70,14 @@ impl Wire for SyncGroupRequestAssignment {
             member_id: d.read(v, "SyncGroupRequestAssignment.member_id")?,
             assignment: d.read(v, "SyncGroupRequestAssignment.assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.member_id, v, "SyncGroupRequestAssignment.member_id");
         e.write(&self.assignment, v, "SyncGroupRequestAssignment.assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -30,7 +30,7 @@ impl Wire for SyncGroupResponse {
             protocol_name: if v.number >= 5 { d.read(v, "SyncGroupResponse.protocol_name")? } else { None },
             assignment: d.read(v, "SyncGroupResponse.assignment")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -40,7 +40,7 @@ impl Wire for SyncGroupResponse {
         if v.number >= 5 { e.write(&self.protocol_type, v, "SyncGroupResponse.protocol_type"); }
         if v.number >= 5 { e.write(&self.protocol_name, v, "SyncGroupResponse.protocol_name"); }
         e.write(&self.assignment, v, "SyncGroupResponse.assignment");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -49,7 +49,7 @@ impl Wire for TxnOffsetCommitRequest {
             group_instance_id: if v.number >= 3 { d.read(v, "TxnOffsetCommitRequest.group_instance_id")? } else { None },
             topics: d.read(v, "TxnOffsetCommitRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -62,7 +62,7 @@ impl Wire for TxnOffsetCommitRequest {
         if v.number >= 3 { e.write(&self.member_id, v, "TxnOffsetCommitRequest.member_id"); } else { e.absent(!self.member_id.is_empty(), "TxnOffsetCommitRequest.member_id"); }
         if v.number >= 3 { e.write(&self.group_instance_id, v, "TxnOffsetCommitRequest.group_instance_id"); } else { e.absent(self.group_instance_id.is_some(), "TxnOffsetCommitRequest.group_instance_id"); }
         e.write(&self.topics, v, "TxnOffsetCommitRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -86,14 +86,14 @@ impl Wire for TxnOffsetCommitRequestTopic {
             name: d.read(v, "TxnOffsetCommitRequestTopic.name")?,
             partitions: d.read(v, "TxnOffsetCommitRequestTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TxnOffsetCommitRequestTopic.name");
         e.write(&self.partitions, v, "TxnOffsetCommitRequestTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -132,7 +132,7 @@ impl Wire for TxnOffsetCommitRequestPartition {
             committed_leader_epoch: if v.number >= 2 { d.read(v, "TxnOffsetCommitRequestPartition.committed_leader_epoch")? } else { -1 },
             committed_metadata: d.read(v, "TxnOffsetCommitRequestPartition.committed_metadata")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -141,7 +141,7 @@ impl Wire for TxnOffsetCommitRequestPartition {
         e.write(&self.committed_offset, v, "TxnOffsetCommitRequestPartition.committed_offset");
         if v.number >= 2 { e.write(&self.committed_leader_epoch, v, "TxnOffsetCommitRequestPartition.committed_leader_epoch"); }
         e.write(&self.committed_metadata, v, "TxnOffsetCommitRequestPartition.committed_metadata");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -22,14 +22,14 @@ impl Wire for TxnOffsetCommitResponse {
             throttle_time_ms: d.read(v, "TxnOffsetCommitResponse.throttle_time_ms")?,
             topics: d.read(v, "TxnOffsetCommitResponse.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.throttle_time_ms, v, "TxnOffsetCommitResponse.throttle_time_ms");
         e.write(&self.topics, v, "TxnOffsetCommitResponse.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -53,14 +53,14 @@ impl Wire for TxnOffsetCommitResponseTopic {
             name: d.read(v, "TxnOffsetCommitResponseTopic.name")?,
             partitions: d.read(v, "TxnOffsetCommitResponseTopic.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TxnOffsetCommitResponseTopic.name");
         e.write(&self.partitions, v, "TxnOffsetCommitResponseTopic.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -84,14 +84,14 @@ impl Wire for TxnOffsetCommitResponsePartition {
             partition_index: d.read(v, "TxnOffsetCommitResponsePartition.partition_index")?,
             error_code: d.read(v, "TxnOffsetCommitResponsePartition.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "TxnOffsetCommitResponsePartition.partition_index");
         e.write(&self.error_code, v, "TxnOffsetCommitResponsePartition.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

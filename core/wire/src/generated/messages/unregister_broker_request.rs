@@ -17,13 +17,13 @@ impl Wire for UnregisterBrokerRequest {
         let this = Self {
             broker_id: d.read(v, "UnregisterBrokerRequest.broker_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.broker_id, v, "UnregisterBrokerRequest.broker_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

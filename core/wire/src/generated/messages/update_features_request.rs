@@ -34,7 +34,7 @@ impl Wire for UpdateFeaturesRequest {
             feature_updates: d.read(v, "UpdateFeaturesRequest.feature_updates")?,
             validate_only: if v.number >= 1 { d.read(v, "UpdateFeaturesRequest.validate_only")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -42,7 +42,7 @@ impl Wire for UpdateFeaturesRequest {
         e.write(&self.timeout_ms, v, "UpdateFeaturesRequest.timeout_ms");
         e.write(&self.feature_updates, v, "UpdateFeaturesRequest.feature_updates");
         if v.number >= 1 { e.write(&self.validate_only, v, "UpdateFeaturesRequest.validate_only"); } else { e.absent(self.validate_only, "UpdateFeaturesRequest.validate_only"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -78,7 +78,7 @@ impl Wire for FeatureUpdateKey {
             allow_downgrade: if v.number <= 0 { d.read(v, "FeatureUpdateKey.allow_downgrade")? } else { false },
             upgrade_type: if v.number >= 1 { d.read(v, "FeatureUpdateKey.upgrade_type")? } else { 1 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -87,7 +87,7 @@ impl Wire for FeatureUpdateKey {
         e.write(&self.max_version_level, v, "FeatureUpdateKey.max_version_level");
         if v.number <= 0 { e.write(&self.allow_downgrade, v, "FeatureUpdateKey.allow_downgrade"); } else { e.absent(self.allow_downgrade, "FeatureUpdateKey.allow_downgrade"); }
         if v.number >= 1 { e.write(&self.upgrade_type, v, "FeatureUpdateKey.upgrade_type"); } else { e.absent(self.upgrade_type != 1, "FeatureUpdateKey.upgrade_type"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

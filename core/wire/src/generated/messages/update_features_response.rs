@@ -37,7 +37,7 @@ impl Wire for UpdateFeaturesResponse {
             error_message: d.read(v, "UpdateFeaturesResponse.error_message")?,
             results: if v.number <= 1 { d.read(v, "UpdateFeaturesResponse.results")? } else { Vec::new() },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -46,7 +46,7 @@ impl Wire for UpdateFeaturesResponse {
         e.write(&self.error_code, v, "UpdateFeaturesResponse.error_code");
         e.write(&self.error_message, v, "UpdateFeaturesResponse.error_message");
         if v.number <= 1 { e.write(&self.results, v, "UpdateFeaturesResponse.results"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -79,7 +79,7 @@ impl Wire for UpdatableFeatureResult {
             error_code: d.read(v, "UpdatableFeatureResult.error_code")?,
             error_message: d.read(v, "UpdatableFeatureResult.error_message")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -87,7 +87,7 @@ impl Wire for UpdatableFeatureResult {
         e.write(&self.feature, v, "UpdatableFeatureResult.feature");
         e.write(&self.error_code, v, "UpdatableFeatureResult.error_code");
         e.write(&self.error_message, v, "UpdatableFeatureResult.error_message");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -40,7 +40,7 @@ impl Wire for UpdateRaftVoterRequest {
             listeners: d.read(v, "UpdateRaftVoterRequest.listeners")?,
             kraft_version_feature: d.read(v, "UpdateRaftVoterRequest.kraft_version_feature")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -51,7 +51,7 @@ impl Wire for UpdateRaftVoterRequest {
         e.write(&self.voter_directory_id, v, "UpdateRaftVoterRequest.voter_directory_id");
         e.write(&self.listeners, v, "UpdateRaftVoterRequest.listeners");
         e.write(&self.kraft_version_feature, v, "UpdateRaftVoterRequest.kraft_version_feature");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -72,14 +72,14 @@ impl Wire for KRaftVersionFeature {
             min_supported_version: d.read(v, "KRaftVersionFeature.min_supported_version")?,
             max_supported_version: d.read(v, "KRaftVersionFeature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.min_supported_version, v, "KRaftVersionFeature.min_supported_version");
         e.write(&self.max_supported_version, v, "KRaftVersionFeature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -102,7 +102,7 @@ impl Wire for Listener {
             host: d.read(v, "Listener.host")?,
             port: d.read(v, "Listener.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -110,7 +110,7 @@ impl Wire for Listener {
         e.write(&self.name, v, "Listener.name");
         e.write(&self.host, v, "Listener.host");
         e.write(&self.port, v, "Listener.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -72,7 +72,7 @@ impl Wire for CurrentLeader {
             host: d.read(v, "CurrentLeader.host")?,
             port: d.read(v, "CurrentLeader.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -81,7 +81,7 @@ impl Wire for CurrentLeader {
         e.write(&self.leader_epoch, v, "CurrentLeader.leader_epoch");
         e.write(&self.host, v, "CurrentLeader.host");
         e.write(&self.port, v, "CurrentLeader.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

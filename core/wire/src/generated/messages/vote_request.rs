@@ -34,7 +34,7 @@ impl Wire for VoteRequest {
             voter_id: if v.number >= 1 { d.read(v, "VoteRequest.voter_id")? } else { -1 },
             topics: d.read(v, "VoteRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -42,7 +42,7 @@ impl Wire for VoteRequest {
         e.write(&self.cluster_id, v, "VoteRequest.cluster_id");
         if v.number >= 1 { e.write(&self.voter_id, v, "VoteRequest.voter_id"); }
         e.write(&self.topics, v, "VoteRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -63,14 +63,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -107,7 +107,7 @@ impl Wire for PartitionData {
             last_offset: d.read(v, "PartitionData.last_offset")?,
             pre_vote: if v.number >= 2 { d.read(v, "PartitionData.pre_vote")? } else { false },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -120,7 +120,7 @@ impl Wire for PartitionData {
         e.write(&self.last_offset_epoch, v, "PartitionData.last_offset_epoch");
         e.write(&self.last_offset, v, "PartitionData.last_offset");
         if v.number >= 2 { e.write(&self.pre_vote, v, "PartitionData.pre_vote"); } else { e.absent(self.pre_vote, "PartitionData.pre_vote"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -60,7 +60,7 @@ impl Wire for NodeEndpoint {
             host: d.read(v, "NodeEndpoint.host")?,
             port: d.read(v, "NodeEndpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -68,7 +68,7 @@ impl Wire for NodeEndpoint {
         e.write(&self.node_id, v, "NodeEndpoint.node_id");
         e.write(&self.host, v, "NodeEndpoint.host");
         e.write(&self.port, v, "NodeEndpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -89,14 +89,14 @@ impl Wire for TopicData {
             topic_name: d.read(v, "TopicData.topic_name")?,
             partitions: d.read(v, "TopicData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "TopicData.topic_name");
         e.write(&self.partitions, v, "TopicData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -123,7 +123,7 @@ impl Wire for PartitionData {
             leader_epoch: d.read(v, "PartitionData.leader_epoch")?,
             vote_granted: d.read(v, "PartitionData.vote_granted")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -133,7 +133,7 @@ impl Wire for PartitionData {
         e.write(&self.leader_id, v, "PartitionData.leader_id");
         e.write(&self.leader_epoch, v, "PartitionData.leader_epoch");
         e.write(&self.vote_granted, v, "PartitionData.vote_granted");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

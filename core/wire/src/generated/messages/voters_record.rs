@@ -19,14 +19,14 @@ impl Wire for VotersRecord {
             version: d.read(v, "VotersRecord.version")?,
             voters: d.read(v, "VotersRecord.voters")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.version, v, "VotersRecord.version");
         e.write(&self.voters, v, "VotersRecord.voters");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -51,7 +51,7 @@ impl Wire for Voter {
             endpoints: d.read(v, "Voter.endpoints")?,
             kraft_version_feature: d.read(v, "Voter.kraft_version_feature")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -60,7 +60,7 @@ impl Wire for Voter {
         e.write(&self.voter_directory_id, v, "Voter.voter_directory_id");
         e.write(&self.endpoints, v, "Voter.endpoints");
         e.write(&self.kraft_version_feature, v, "Voter.kraft_version_feature");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -81,14 +81,14 @@ impl Wire for KRaftVersionFeature {
             min_supported_version: d.read(v, "KRaftVersionFeature.min_supported_version")?,
             max_supported_version: d.read(v, "KRaftVersionFeature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.min_supported_version, v, "KRaftVersionFeature.min_supported_version");
         e.write(&self.max_supported_version, v, "KRaftVersionFeature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -111,7 +111,7 @@ impl Wire for Endpoint {
             host: d.read(v, "Endpoint.host")?,
             port: d.read(v, "Endpoint.port")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -119,7 +119,7 @@ impl Wire for Endpoint {
         e.write(&self.name, v, "Endpoint.name");
         e.write(&self.host, v, "Endpoint.host");
         e.write(&self.port, v, "Endpoint.port");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for WriteShareGroupStateRequest {
             group_id: d.read(v, "WriteShareGroupStateRequest.group_id")?,
             topics: d.read(v, "WriteShareGroupStateRequest.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.group_id, v, "WriteShareGroupStateRequest.group_id");
         e.write(&self.topics, v, "WriteShareGroupStateRequest.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -47,14 +47,14 @@ impl Wire for WriteStateData {
             topic_id: d.read(v, "WriteStateData.topic_id")?,
             partitions: d.read(v, "WriteStateData.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "WriteStateData.topic_id");
         e.write(&self.partitions, v, "WriteStateData.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -99,7 +99,7 @@ impl Wire for PartitionData {
             delivery_complete_count: if v.number >= 1 { d.read(v, "PartitionData.delivery_complete_count")? } else { -1 },
             state_batches: d.read(v, "PartitionData.state_batches")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -110,7 +110,7 @@ impl Wire for PartitionData {
         e.write(&self.start_offset, v, "PartitionData.start_offset");
         if v.number >= 1 { e.write(&self.delivery_complete_count, v, "PartitionData.delivery_complete_count"); }
         e.write(&self.state_batches, v, "PartitionData.state_batches");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -135,7 +135,7 @@ impl Wire for StateBatch {
             delivery_state: d.read(v, "StateBatch.delivery_state")?,
             delivery_count: d.read(v, "StateBatch.delivery_count")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -144,7 +144,7 @@ impl Wire for StateBatch {
         e.write(&self.last_offset, v, "StateBatch.last_offset");
         e.write(&self.delivery_state, v, "StateBatch.delivery_state");
         e.write(&self.delivery_count, v, "StateBatch.delivery_count");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for WriteTxnMarkersRequest {
         let this = Self {
             markers: d.read(v, "WriteTxnMarkersRequest.markers")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.markers, v, "WriteTxnMarkersRequest.markers");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -55,7 +55,7 @@ impl Wire for WritableTxnMarker {
             coordinator_epoch: d.read(v, "WritableTxnMarker.coordinator_epoch")?,
             transaction_version: if v.number >= 2 { d.read(v, "WritableTxnMarker.transaction_version")? } else { 0 },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -66,7 +66,7 @@ impl Wire for WritableTxnMarker {
         e.write(&self.topics, v, "WritableTxnMarker.topics");
         e.write(&self.coordinator_epoch, v, "WritableTxnMarker.coordinator_epoch");
         if v.number >= 2 { e.write(&self.transaction_version, v, "WritableTxnMarker.transaction_version"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -87,14 +87,14 @@ impl Wire for WritableTxnMarkerTopic {
             name: d.read(v, "WritableTxnMarkerTopic.name")?,
             partition_indexes: d.read(v, "WritableTxnMarkerTopic.partition_indexes")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "WritableTxnMarkerTopic.name");
         e.write(&self.partition_indexes, v, "WritableTxnMarkerTopic.partition_indexes");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for WriteTxnMarkersResponse {
         let this = Self {
             markers: d.read(v, "WriteTxnMarkersResponse.markers")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.markers, v, "WriteTxnMarkersResponse.markers");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -44,14 +44,14 @@ impl Wire for WritableTxnMarkerResult {
             producer_id: d.read(v, "WritableTxnMarkerResult.producer_id")?,
             topics: d.read(v, "WritableTxnMarkerResult.topics")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.producer_id, v, "WritableTxnMarkerResult.producer_id");
         e.write(&self.topics, v, "WritableTxnMarkerResult.topics");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -72,14 +72,14 @@ impl Wire for WritableTxnMarkerTopicResult {
             name: d.read(v, "WritableTxnMarkerTopicResult.name")?,
             partitions: d.read(v, "WritableTxnMarkerTopicResult.partitions")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "WritableTxnMarkerTopicResult.name");
         e.write(&self.partitions, v, "WritableTxnMarkerTopicResult.partitions");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -100,14 +100,14 @@ impl Wire for WritableTxnMarkerPartitionResult {
             partition_index: d.read(v, "WritableTxnMarkerPartitionResult.partition_index")?,
             error_code: d.read(v, "WritableTxnMarkerPartitionResult.error_code")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.partition_index, v, "WritableTxnMarkerPartitionResult.partition_index");
         e.write(&self.error_code, v, "WritableTxnMarkerPartitionResult.error_code");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for AccessControlEntryRecord {
             operation: d.read(v, "AccessControlEntryRecord.operation")?,
             permission_type: d.read(v, "AccessControlEntryRecord.permission_type")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -44,7 +44,7 @@ impl Wire for AccessControlEntryRecord {
         e.write(&self.host, v, "AccessControlEntryRecord.host");
         e.write(&self.operation, v, "AccessControlEntryRecord.operation");
         e.write(&self.permission_type, v, "AccessControlEntryRecord.permission_type");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

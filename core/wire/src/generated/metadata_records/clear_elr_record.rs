@@ -17,13 +17,13 @@ impl Wire for ClearElrRecord {
         let this = Self {
             topic_name: d.read(v, "ClearElrRecord.topic_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_name, v, "ClearElrRecord.topic_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

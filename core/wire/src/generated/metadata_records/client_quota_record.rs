@@ -23,7 +23,7 @@ impl Wire for ClientQuotaRecord {
             value: d.read(v, "ClientQuotaRecord.value")?,
             remove: d.read(v, "ClientQuotaRecord.remove")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -32,7 +32,7 @@ impl Wire for ClientQuotaRecord {
         e.write(&self.key, v, "ClientQuotaRecord.key");
         e.write(&self.value, v, "ClientQuotaRecord.value");
         e.write(&self.remove, v, "ClientQuotaRecord.remove");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -62,14 +62,14 @@ impl Wire for EntityData {
             entity_type: d.read(v, "EntityData.entity_type")?,
             entity_name: d.read(v, "EntityData.entity_name")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.entity_type, v, "EntityData.entity_type");
         e.write(&self.entity_name, v, "EntityData.entity_name");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -34,7 +34,7 @@ impl Wire for ConfigRecord {
             name: d.read(v, "ConfigRecord.name")?,
             value: d.read(v, "ConfigRecord.value")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -43,7 +43,7 @@ impl Wire for ConfigRecord {
         e.write(&self.resource_name, v, "ConfigRecord.resource_name");
         e.write(&self.name, v, "ConfigRecord.name");
         e.write(&self.value, v, "ConfigRecord.value");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -29,7 +29,7 @@ impl Wire for DelegationTokenRecord {
             expiration_timestamp: d.read(v, "DelegationTokenRecord.expiration_timestamp")?,
             token_id: d.read(v, "DelegationTokenRecord.token_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -41,7 +41,7 @@ impl Wire for DelegationTokenRecord {
         e.write(&self.max_timestamp, v, "DelegationTokenRecord.max_timestamp");
         e.write(&self.expiration_timestamp, v, "DelegationTokenRecord.expiration_timestamp");
         e.write(&self.token_id, v, "DelegationTokenRecord.token_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

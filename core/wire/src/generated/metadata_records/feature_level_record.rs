@@ -19,14 +19,14 @@ impl Wire for FeatureLevelRecord {
             name: d.read(v, "FeatureLevelRecord.name")?,
             feature_level: d.read(v, "FeatureLevelRecord.feature_level")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "FeatureLevelRecord.name");
         e.write(&self.feature_level, v, "FeatureLevelRecord.feature_level");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for FenceBrokerRecord {
             id: d.read(v, "FenceBrokerRecord.id")?,
             epoch: d.read(v, "FenceBrokerRecord.epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.id, v, "FenceBrokerRecord.id");
         e.write(&self.epoch, v, "FenceBrokerRecord.epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -14,12 +14,12 @@ impl Wire for NoOpRecord {
     fn read(d: &mut Decoder, v: Version) -> Result<Self> {
         let this = Self {
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -31,7 +31,7 @@ impl Wire for ProducerIdsRecord {
             broker_epoch: d.read(v, "ProducerIdsRecord.broker_epoch")?,
             next_producer_id: d.read(v, "ProducerIdsRecord.next_producer_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -39,7 +39,7 @@ impl Wire for ProducerIdsRecord {
         e.write(&self.broker_id, v, "ProducerIdsRecord.broker_id");
         e.write(&self.broker_epoch, v, "ProducerIdsRecord.broker_epoch");
         e.write(&self.next_producer_id, v, "ProducerIdsRecord.next_producer_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

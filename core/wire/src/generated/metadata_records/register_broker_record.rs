@@ -126,7 +126,7 @@ impl Wire for BrokerFeature {
             min_supported_version: d.read(v, "BrokerFeature.min_supported_version")?,
             max_supported_version: d.read(v, "BrokerFeature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -134,7 +134,7 @@ impl Wire for BrokerFeature {
         e.write(&self.name, v, "BrokerFeature.name");
         e.write(&self.min_supported_version, v, "BrokerFeature.min_supported_version");
         e.write(&self.max_supported_version, v, "BrokerFeature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -159,7 +159,7 @@ impl Wire for BrokerEndpoint {
             port: d.read(v, "BrokerEndpoint.port")?,
             security_protocol: d.read(v, "BrokerEndpoint.security_protocol")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -168,7 +168,7 @@ impl Wire for BrokerEndpoint {
         e.write(&self.host, v, "BrokerEndpoint.host");
         e.write(&self.port, v, "BrokerEndpoint.port");
         e.write(&self.security_protocol, v, "BrokerEndpoint.security_protocol");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

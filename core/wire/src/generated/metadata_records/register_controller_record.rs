@@ -25,7 +25,7 @@ impl Wire for RegisterControllerRecord {
             end_points: d.read(v, "RegisterControllerRecord.end_points")?,
             features: d.read(v, "RegisterControllerRecord.features")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -35,7 +35,7 @@ impl Wire for RegisterControllerRecord {
         e.write(&self.zk_migration_ready, v, "RegisterControllerRecord.zk_migration_ready");
         e.write(&self.end_points, v, "RegisterControllerRecord.end_points");
         e.write(&self.features, v, "RegisterControllerRecord.features");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -58,7 +58,7 @@ impl Wire for ControllerFeature {
             min_supported_version: d.read(v, "ControllerFeature.min_supported_version")?,
             max_supported_version: d.read(v, "ControllerFeature.max_supported_version")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -66,7 +66,7 @@ impl Wire for ControllerFeature {
         e.write(&self.name, v, "ControllerFeature.name");
         e.write(&self.min_supported_version, v, "ControllerFeature.min_supported_version");
         e.write(&self.max_supported_version, v, "ControllerFeature.max_supported_version");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -91,7 +91,7 @@ impl Wire for ControllerEndpoint {
             port: d.read(v, "ControllerEndpoint.port")?,
             security_protocol: d.read(v, "ControllerEndpoint.security_protocol")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for ControllerEndpoint {
         e.write(&self.host, v, "ControllerEndpoint.host");
         e.write(&self.port, v, "ControllerEndpoint.port");
         e.write(&self.security_protocol, v, "ControllerEndpoint.security_protocol");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

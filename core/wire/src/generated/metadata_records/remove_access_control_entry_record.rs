@@ -17,13 +17,13 @@ impl Wire for RemoveAccessControlEntryRecord {
         let this = Self {
             id: d.read(v, "RemoveAccessControlEntryRecord.id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.id, v, "RemoveAccessControlEntryRecord.id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

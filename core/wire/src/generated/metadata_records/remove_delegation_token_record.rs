@@ -17,13 +17,13 @@ impl Wire for RemoveDelegationTokenRecord {
         let this = Self {
             token_id: d.read(v, "RemoveDelegationTokenRecord.token_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.token_id, v, "RemoveDelegationTokenRecord.token_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for RemoveTopicRecord {
         let this = Self {
             topic_id: d.read(v, "RemoveTopicRecord.topic_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic_id, v, "RemoveTopicRecord.topic_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for RemoveUserScramCredentialRecord {
             name: d.read(v, "RemoveUserScramCredentialRecord.name")?,
             mechanism: d.read(v, "RemoveUserScramCredentialRecord.mechanism")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "RemoveUserScramCredentialRecord.name");
         e.write(&self.mechanism, v, "RemoveUserScramCredentialRecord.mechanism");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

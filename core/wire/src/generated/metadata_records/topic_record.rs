@@ -19,14 +19,14 @@ impl Wire for TopicRecord {
             name: d.read(v, "TopicRecord.name")?,
             topic_id: d.read(v, "TopicRecord.topic_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.name, v, "TopicRecord.name");
         e.write(&self.topic_id, v, "TopicRecord.topic_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

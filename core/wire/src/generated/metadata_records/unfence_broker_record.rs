@@ -19,14 +19,14 @@ impl Wire for UnfenceBrokerRecord {
             id: d.read(v, "UnfenceBrokerRecord.id")?,
             epoch: d.read(v, "UnfenceBrokerRecord.epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.id, v, "UnfenceBrokerRecord.id");
         e.write(&self.epoch, v, "UnfenceBrokerRecord.epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -19,14 +19,14 @@ impl Wire for UnregisterBrokerRecord {
             broker_id: d.read(v, "UnregisterBrokerRecord.broker_id")?,
             broker_epoch: d.read(v, "UnregisterBrokerRecord.broker_epoch")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.broker_id, v, "UnregisterBrokerRecord.broker_id");
         e.write(&self.broker_epoch, v, "UnregisterBrokerRecord.broker_epoch");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -27,7 +27,7 @@ impl Wire for UserScramCredentialRecord {
             server_key: d.read(v, "UserScramCredentialRecord.server_key")?,
             iterations: d.read(v, "UserScramCredentialRecord.iterations")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -38,7 +38,7 @@ impl Wire for UserScramCredentialRecord {
         e.write(&self.stored_key, v, "UserScramCredentialRecord.stored_key");
         e.write(&self.server_key, v, "UserScramCredentialRecord.server_key");
         e.write(&self.iterations, v, "UserScramCredentialRecord.iterations");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -17,13 +17,13 @@ impl Wire for ZkMigrationStateRecord {
         let this = Self {
             zk_migration_state: d.read(v, "ZkMigrationStateRecord.zk_migration_state")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.zk_migration_state, v, "ZkMigrationStateRecord.zk_migration_state");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

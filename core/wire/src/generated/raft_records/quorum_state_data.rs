@@ -46,7 +46,7 @@ impl Wire for QuorumStateData {
             applied_offset: if v.number <= 0 { d.read(v, "QuorumStateData.applied_offset")? } else { 0 },
             current_voters: if v.number <= 0 { d.read(v, "QuorumStateData.current_voters")? } else { Some(Vec::new()) },
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -58,7 +58,7 @@ impl Wire for QuorumStateData {
         if v.number >= 1 { e.write(&self.voted_directory_id, v, "QuorumStateData.voted_directory_id"); } else { e.absent(self.voted_directory_id != Uuid::ZERO, "QuorumStateData.voted_directory_id"); }
         if v.number <= 0 { e.write(&self.applied_offset, v, "QuorumStateData.applied_offset"); } else { e.absent(self.applied_offset != 0, "QuorumStateData.applied_offset"); }
         if v.number <= 0 { e.write(&self.current_voters, v, "QuorumStateData.current_voters"); } else { e.absent(self.current_voters.as_ref().is_none_or(|x| !x.is_empty()), "QuorumStateData.current_voters"); }
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
@@ -77,13 +77,13 @@ impl Wire for Voter {
         let this = Self {
             voter_id: d.read(v, "Voter.voter_id")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.voter_id, v, "Voter.voter_id");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

@@ -91,7 +91,7 @@ impl Wire for StateBatch {
             delivery_state: d.read(v, "StateBatch.delivery_state")?,
             delivery_count: d.read(v, "StateBatch.delivery_count")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
@@ -100,7 +100,7 @@ impl Wire for StateBatch {
         e.write(&self.last_offset, v, "StateBatch.last_offset");
         e.write(&self.delivery_state, v, "StateBatch.delivery_state");
         e.write(&self.delivery_count, v, "StateBatch.delivery_count");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 

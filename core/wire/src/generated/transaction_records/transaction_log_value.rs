@@ -112,14 +112,14 @@ impl Wire for PartitionsSchema {
             topic: d.read(v, "PartitionsSchema.topic")?,
             partition_ids: d.read(v, "PartitionsSchema.partition_ids")?,
         };
-        d.tags(v, |_, _| Ok(false))?;
+        d.no_tags(v)?;
         Ok(this)
     }
 
     fn write(&self, e: &mut Encoder, v: Version) {
         e.write(&self.topic, v, "PartitionsSchema.topic");
         e.write(&self.partition_ids, v, "PartitionsSchema.partition_ids");
-        e.tags(v, |_| {});
+        e.no_tags(v);
     }
 }
 
