@@ -24,6 +24,7 @@ use klamm_core::config::Config;
 use klamm_core::flaw::Flaw;
 use klamm_core::types::TopicPartition;
 use klamm_wire::batch::Codec;
+use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode};
 use link::{Fault, Link, Timed, pass};
 use support::Broker;
@@ -409,6 +410,48 @@ fn a_consumer_begins_where_it_is_told() {
     send_all(&mut broker, &mut producer, "t", 5..6);
     pass(&mut broker, &mut [&mut producer], 10);
     assert_eq!(values(&wait_for_poll(&mut broker, &mut [&mut reader])), ["v5"]);
+}
+
+/// Goal: the answer to where a consumer was to begin does not undo a seek that has come meanwhile. Source: franz-go 1348.
+#[test]
+fn a_late_answer_does_not_undo_a_seek() {
+    let mut broker = broker();
+    create(&mut broker, "t", 1, &[]);
+    let mut producer = producer(ProducerConfig { linger_ms: 0, ..Default::default() });
+    send_all(&mut broker, &mut producer, "t", 0..5);
+    pass(&mut broker, &mut [&mut producer], 100);
+    let mut reader = consumer(earliest());
+    reader.late = Some(ApiKey::ListOffsets);
+    reader.command(&mut broker, ConsumerCommand::Assign(vec![(at("t", 0), StartAt::Latest)]));
+    pass(&mut broker, &mut [&mut reader], 100);
+    assert_eq!(reader.sent.get(&ApiKey::ListOffsets), Some(&1), "it has asked where the log ends");
+    reader.command(&mut broker, ConsumerCommand::Seek(at("t", 0), StartAt::Offset(1)));
+    reader.late = None;
+    assert_eq!(values(&poll(&mut broker, &mut reader, 4)), numbered(1..5));
+}
+
+/// Goal: only records move a consumer's position, neither the end of the log nor an error. Source: librdkafka 4844.
+#[test]
+fn neither_the_end_of_a_log_nor_an_error_moves_a_consumer() {
+    let mut broker = broker();
+    create(&mut broker, "t", 1, &[]);
+    let mut reader = consumer(earliest());
+    reader.command(&mut broker, ConsumerCommand::Assign(vec![(at("t", 0), StartAt::Earliest)]));
+    assert_eq!(poll(&mut broker, &mut reader, 1), []);
+    reader.rewrite = |response| {
+        let Response::Fetch(fetch) = response else { return };
+        for partition in fetch.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            partition.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+        }
+    };
+    let mut producer = producer(ProducerConfig { linger_ms: 0, ..Default::default() });
+    send_all(&mut broker, &mut producer, "t", 0..3);
+    reader.command(&mut broker, ConsumerCommand::Poll { max_records: 10, timeout_ms: 1_000 });
+    pass(&mut broker, &mut [&mut producer, &mut reader], 1_100);
+    assert!(reader.outcomes.iter().any(|outcome| matches!(outcome, ConsumerOutcome::Error(_))));
+    reader.outcomes.clear();
+    reader.rewrite = |_| ();
+    assert_eq!(values(&poll(&mut broker, &mut reader, 3)), numbered(0..3));
 }
 
 /// Goal: a consumer passes over nothing that stands where lost records were, and repeats nothing that did not change. Method: the

@@ -19,6 +19,7 @@ use klamm_core::client::producer::{
 };
 use klamm_core::config::Config;
 use klamm_core::types::TopicPartition;
+use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode};
 use link::{Fault, Link, pass};
 use support::Broker;
@@ -105,8 +106,14 @@ fn end(broker: &mut Broker, producer: &mut Link<Producer>, commits: bool) {
 
 /// What a reader of committed records finds in a partition.
 fn committed(broker: &mut Broker, topic: &str, partition: i32) -> Vec<String> {
+    committed_if(broker, topic, partition, |_| ())
+}
+
+/// The same, if the broker's responses were rewritten so.
+fn committed_if(broker: &mut Broker, topic: &str, partition: i32, rewrite: fn(&mut Response)) -> Vec<String> {
     let config = ConsumerConfig { isolation: Isolation::ReadCommitted, ..ConsumerConfig::default() };
     let mut reader = Link::new(Consumer::new(config, Rng::new(3)));
+    reader.rewrite = rewrite;
     reader.command(broker, ConsumerCommand::Assign(vec![(at(topic, partition), StartAt::Earliest)]));
     let mut values = Vec::new();
     for _ in 0..3 {
@@ -259,6 +266,44 @@ fn a_transaction_that_is_open_for_too_long_is_aborted() {
         end(&mut broker, &mut next, true);
         assert_eq!(committed(&mut broker, "out", 0), ["a"], "version {version}");
     }
+}
+
+/// Goal: a coordinator that does not know what went wrong may have committed, and the owner is told so. Source: franz-go 1348.
+#[test]
+fn an_unknown_error_leaves_a_commit_in_doubt() {
+    for version in [1, 2] {
+        let mut broker = broker(&["out"]);
+        let mut producer = producer(&mut broker, "id", version);
+        write(&mut broker, &mut producer, "a");
+        producer.rewrite = |response| {
+            if let Response::EndTxn(answer) = response {
+                answer.error_code = ErrorCode::UNKNOWN_SERVER_ERROR;
+            }
+        };
+        producer.command(&mut broker, ProducerCommand::EndTransaction { commits: true });
+        let error = ErrorCode::UNKNOWN_SERVER_ERROR;
+        let failed = ProducerOutcome::TransactionFailed { error, is_fatal: true, maybe_committed: true };
+        assert_eq!(wait(&mut broker, &mut producer), failed);
+        assert_eq!(committed(&mut broker, "out", 0), ["a"]);
+    }
+}
+
+/// Goal: aborted records stay hidden in whatever order a broker names their transactions. Source: franz-go 1348.
+#[test]
+fn aborted_transactions_may_be_named_in_any_order() {
+    let mut broker = broker(&["out"]);
+    for (id, commits) in [("a", false), ("b", true), ("c", false)] {
+        let mut producer = producer(&mut broker, id, 2);
+        write(&mut broker, &mut producer, id);
+        pass(&mut broker, &mut [&mut producer], 100);
+        end(&mut broker, &mut producer, commits);
+    }
+    let backwards = |response: &mut Response| {
+        let Response::Fetch(fetch) = response else { return };
+        let partitions = fetch.responses.iter_mut().flat_map(|topic| &mut topic.partitions);
+        partitions.flat_map(|partition| &mut partition.aborted_transactions).for_each(|all| all.reverse());
+    };
+    assert_eq!(committed_if(&mut broker, "out", 0, backwards), ["b"]);
 }
 
 /// Goal: without a coordinator the owner is told in time, and whether the transaction may be committed.

@@ -11,6 +11,7 @@ use klamm_core::client::{ClientEffect, ClientInput, ClientMachine, ClientRequest
 use klamm_core::edge::{ConnId, Input, ListenerKind, encode_reply, parse_request};
 use klamm_core::security::sasl::LoginError;
 use klamm_wire::ApiKey;
+use klamm_wire::messages::Response;
 
 use crate::support::Broker;
 
@@ -37,6 +38,10 @@ pub struct Link<M: ClientMachine> {
     pub sent: BTreeMap<ApiKey, usize>,
     /// Why logins were refused.
     pub refused: Vec<LoginError>,
+    /// Responses of this API are late: they wait, and with them all that is behind them.
+    pub late: Option<ApiKey>,
+    /// Makes of each response what another broker would have answered.
+    pub rewrite: fn(&mut Response),
 }
 
 struct Open {
@@ -55,6 +60,8 @@ impl<M: ClientMachine> Link<M> {
             reachable: true,
             sent: BTreeMap::new(),
             refused: Vec::new(),
+            late: None,
+            rewrite: |_| (),
         }
     }
 
@@ -154,11 +161,15 @@ impl<M: ClientMachine> Link<M> {
 
     fn next_response(&mut self, broker: &mut Broker) -> Option<ClientInput<M::Command>> {
         for (node, open) in &mut self.connections {
+            if open.awaited.front().is_some_and(|(key, _)| self.late == Some(*key)) {
+                continue;
+            }
             let Some(reply) = broker.reply(open.id) else { continue };
             let Some(frame) = encode_reply(&reply) else { continue };
             let (key, version) = open.awaited.pop_front().expect("a response needs a request");
             let frame: Bytes = frame.to_bytes().slice(4..);
-            let (correlation_id, body) = frames::decode(frame, key, version).expect("a response");
+            let (correlation_id, mut body) = frames::decode(frame, key, version).expect("a response");
+            (self.rewrite)(&mut body);
             return Some(ClientInput::Response(node.clone(), correlation_id, body));
         }
         None

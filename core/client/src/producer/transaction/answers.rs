@@ -91,9 +91,9 @@ impl Producer {
         let worst = verdicts.max_by_key(|(verdict, _)| severity(*verdict));
         let (verdict, code) = worst.unwrap_or((Verdict::Done, ErrorCode::NONE));
         if step == (Step::End { commits: true }) && matches!(verdict, Verdict::Abort | Verdict::Die) {
-            // Refused for good; unless an earlier attempt, whose answer was lost, was not.
+            // Refused for good; unless an earlier attempt, whose answer was lost, was not, or the coordinator itself does not know.
             let transaction = self.transaction();
-            transaction.maybe_committed = transaction.has_doubts;
+            transaction.maybe_committed = transaction.has_doubts || code == ErrorCode::UNKNOWN_SERVER_ERROR;
         }
         match verdict {
             Verdict::Done => self.on_step_done(step, body, fx),
