@@ -3,7 +3,7 @@
 //! The levels live as long as the process: a broker that starts again tells what it was started with. The driver writes the lines
 //! and keeps to the levels.
 
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 
 /// `ConfigResource.Type.BROKER_LOGGER`.
 pub(crate) const BROKER_LOGGER_RESOURCE: i8 = 8;
@@ -72,12 +72,12 @@ impl Level {
 pub(crate) struct Loggers {
     root: Level,
     /// Those that follow the root no more.
-    own: BTreeMap<&'static str, Level>,
+    own: SortedMap<&'static str, Level>,
 }
 
 impl Loggers {
     pub(crate) fn new(root: Level) -> Self {
-        Self { root, own: BTreeMap::new() }
+        Self { root, own: SortedMap::new() }
     }
 
     /// What a logger tells.

@@ -1,9 +1,8 @@
 //! Deadlines of the node, one ordered set.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use crate::disk::DirIndex;
 use crate::edge::{Channel, ConnId};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{BrokerId, SharePartitionKey, Ticket, TopicIdPartition};
 use klamm_wire::Str;
@@ -103,8 +102,8 @@ impl ControllerTimer {
 /// Armed timers, ordered by deadline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Timers {
-    by_deadline: BTreeSet<(Timestamp, Timer)>,
-    deadline_of: BTreeMap<Timer, Timestamp>,
+    by_deadline: SortedSet<(Timestamp, Timer)>,
+    deadline_of: SortedMap<Timer, Timestamp>,
 }
 
 impl Timers {

@@ -363,6 +363,9 @@ impl Coverage {
 
 #[cfg(test)]
 mod tests {
+
+    use klamm_core::sorted::SortedSet;
+
     use super::*;
 
     #[test]
@@ -380,7 +383,7 @@ mod tests {
 
     #[test]
     fn no_two_points_have_one_name() {
-        let slugs: std::collections::BTreeSet<&str> = Point::ALL.iter().map(|point| point.slug()).collect();
+        let slugs: SortedSet<&str> = Point::ALL.iter().map(|point| point.slug()).collect();
         assert_eq!(slugs.len(), Point::ALL.len());
     }
 }

@@ -15,7 +15,7 @@ mod same;
 mod target;
 mod token;
 
-use std::collections::BTreeSet;
+use klamm_core::sorted::SortedSet;
 
 use crate::checkers::Check;
 use crate::faults::TABLE;
@@ -215,7 +215,7 @@ impl Search<'_> {
 
     /// Whole kinds of faults.
     fn leave_out_faults(&mut self) {
-        let struck: BTreeSet<usize> =
+        let struck: SortedSet<usize> =
             self.best().outcome.decisions.iter().map(|decision| decision.fault).collect();
         let mut all = self.best().options.clone();
         all.without.extend(struck.iter().map(|fault| TABLE[*fault].name.to_owned()));

@@ -1,11 +1,10 @@
 //! Which partition a record goes to: by key like the Java client, otherwise sticky.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::Str;
 
 use super::cluster::TopicMetadata;
 use klamm_common::rng::Rng;
+use klamm_common::sorted::SortedMap;
 
 /// Murmur2 as the Java client computes it, on the bytes of a key.
 ///
@@ -52,7 +51,7 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
 /// Source: KIP-480, KIP-794. Kafka: `BuiltInPartitioner`; the adaptive part (slow brokers get less) is left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StickyPartitioner {
-    current: BTreeMap<Str, Sticky>,
+    current: SortedMap<Str, Sticky>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

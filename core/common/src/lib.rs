@@ -13,5 +13,6 @@ pub mod flaw;
 pub mod quota;
 pub mod rng;
 pub mod security;
+pub mod sorted;
 pub mod time;
 pub mod types;

@@ -3,7 +3,6 @@
 //! Up to version 3 producers ask; from version 4 on leaders do, about several transactions at once.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -13,6 +12,7 @@ use klamm_wire::{ErrorCode, Str};
 use crate::connection::Call;
 use crate::edge::Effects;
 use crate::node::{Node, TransactionPart};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::transaction::{Add, Asker, Command, Partitions, TransactionAnswer};
 
@@ -101,7 +101,7 @@ fn question(node: &Node, add: &Add) -> Result<i32, Box<TransactionAnswer>> {
 fn partitions(topics: &[AddPartitionsToTxnTopic]) -> Partitions {
     let mut partitions = Partitions::new();
     for topic in topics {
-        let indexes: &mut BTreeSet<i32> = partitions.entry(topic.name.clone()).or_default();
+        let indexes: &mut SortedSet<i32> = partitions.entry(topic.name.clone()).or_default();
         indexes.extend(&topic.partitions);
     }
     partitions

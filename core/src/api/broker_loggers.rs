@@ -4,7 +4,6 @@
 //!
 //! Source: KIP-412. Kafka: `RuntimeLoggerManager`.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -20,6 +19,7 @@ use crate::controller::Refusal;
 use crate::edge::{Effect, Effects};
 use crate::loggers::{BROKER_LOGGER_RESOURCE, LOGGERS, Level, Loggers, ROOT_LOGGER};
 use crate::node::Node;
+use crate::sorted::SortedSet;
 use crate::types::BrokerId;
 
 /// A logger, and the level it gets; `None` to follow the root.
@@ -84,7 +84,7 @@ pub(super) fn describe(loggers: &Loggers, node_id: BrokerId, name: &str) -> Resu
 }
 
 fn changes(resource: &AlterConfigsResource) -> Result<Vec<Change>, Refusal> {
-    let names: BTreeSet<_> = resource.configs.iter().map(|config| &config.name).collect();
+    let names: SortedSet<_> = resource.configs.iter().map(|config| &config.name).collect();
     if names.len() < resource.configs.len() {
         return Err(invalid("Error due to duplicate config keys"));
     }

@@ -1,10 +1,9 @@
 //! Who leads a partition, for a client that has asked somebody else: it need not ask for metadata (KIP-951).
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::{ErrorCode, Str};
 
 use crate::image::MetadataImage;
+use crate::sorted::SortedSet;
 use crate::types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
 /// The first version of Produce that tells a partition's leader.
@@ -29,12 +28,12 @@ pub(super) struct At {
 pub(super) struct CurrentLeaders<'a> {
     image: &'a MetadataImage,
     listener: Str,
-    named: BTreeSet<BrokerId>,
+    named: SortedSet<BrokerId>,
 }
 
 impl<'a> CurrentLeaders<'a> {
     pub(super) fn new(image: &'a MetadataImage, listener: Str) -> Self {
-        Self { image, listener, named: BTreeSet::new() }
+        Self { image, listener, named: SortedSet::new() }
     }
 
     /// Who leads a partition, and in which epoch; nobody if that is not known or nobody does.

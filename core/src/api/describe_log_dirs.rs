@@ -1,7 +1,6 @@
 //! DescribeLogDirs: which directory holds which partition, and how much of it. What is on its way there counts as a future replica; it
 //! lags by what lies behind the last segment that is copied whole.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::messages::describe_log_dirs_response::{
@@ -13,6 +12,7 @@ use klamm_wire::{ErrorCode, Str};
 use crate::connection::Call;
 use crate::edge::Effects;
 use crate::node::{Directory, Node};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Now;
 use crate::types::METADATA_PARTITION;
 
@@ -24,7 +24,7 @@ pub(crate) fn handle(
     _call: &Call,
     request: DescribeLogDirsRequest,
 ) -> Option<Response> {
-    let wanted: Option<BTreeSet<(Str, i32)>> = request.topics.map(|topics| {
+    let wanted: Option<SortedSet<(Str, i32)>> = request.topics.map(|topics| {
         let pairs = topics.into_iter().flat_map(|topic| {
             let name = topic.topic;
             topic.partitions.into_iter().map(move |partition| (name.clone(), partition))
@@ -40,7 +40,7 @@ pub(crate) fn handle(
 fn describe(
     node: &Node,
     directory: &Directory,
-    wanted: Option<&BTreeSet<(Str, i32)>>,
+    wanted: Option<&SortedSet<(Str, i32)>>,
 ) -> DescribeLogDirsResult {
     let (index, config) = (usize::from(directory.index), &node.env.config);
     let log_dir = config.log_dir_names.get(index).cloned().unwrap_or_default();
@@ -48,7 +48,7 @@ fn describe(
         let error_code = ErrorCode::KAFKA_STORAGE_ERROR;
         return DescribeLogDirsResult { error_code, log_dir, ..DescribeLogDirsResult::default() };
     }
-    let mut topics: BTreeMap<Str, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
+    let mut topics: SortedMap<Str, Vec<DescribeLogDirsPartition>> = SortedMap::new();
     for (id, partition) in node.partitions.iter().filter(|(_, partition)| partition.dir == directory.index) {
         let name = (partition.name.topic.clone(), id.partition);
         if *id == METADATA_PARTITION || wanted.is_some_and(|wanted| !wanted.contains(&name)) {

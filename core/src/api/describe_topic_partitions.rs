@@ -1,6 +1,5 @@
 //! DescribeTopicPartitions: topics and partitions in pages (KIP-966).
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::describe_topic_partitions_response::{
@@ -15,6 +14,7 @@ use crate::controller::check_name;
 use crate::edge::Effects;
 use crate::image::{MetadataImage, PartitionState, Topic};
 use crate::node::Node;
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::is_internal_topic;
 
@@ -45,7 +45,7 @@ fn describe(
     // Of all topics, those are not looked at that stand on later pages.
     let all = request.topics.is_empty().then(|| image.topics_from(first_topic));
     let all = all.into_iter().flatten().map(|topic| (&topic.name, Some(topic)));
-    let named: BTreeSet<&Str> =
+    let named: SortedSet<&Str> =
         request.topics.iter().map(|topic| &topic.name).filter(|name| &***name >= first_topic).collect();
     let named = named.into_iter().map(|name| (name, image.topic(name)));
     let mut left = limit;

@@ -2,7 +2,6 @@
 
 mod parked;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -28,6 +27,7 @@ use crate::replica::{
     SessionKey, Throttles, fetch_error, is_current, throttle_bound,
 };
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{BrokerId, Offset, TopicIdPartition};
@@ -69,7 +69,7 @@ pub(crate) fn handle(
         reader,
         min_bytes: usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes),
         max_bytes,
-        awaited: BTreeSet::new(),
+        awaited: SortedSet::new(),
         bytes: 0,
         others_rest: node.sessions.has_resting(session),
     };

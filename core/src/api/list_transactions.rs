@@ -1,7 +1,5 @@
 //! ListTransactions: which transactional ids this broker coordinates.
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::messages::{ListTransactionsRequest, ListTransactionsResponse, Response};
 use klamm_wire::{ErrorCode, Str};
 
@@ -9,6 +7,7 @@ use crate::connection::Call;
 use crate::edge::Effects;
 use crate::group::compile_for_ids;
 use crate::node::{Node, TransactionPart};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::transaction::{Command, List, State};
 
@@ -38,7 +37,7 @@ pub(crate) fn handle(
     let unknown = request.state_filters.iter().filter(|name| state_of(name).is_none());
     let empty =
         ListTransactionsResponse { unknown_state_filters: unknown.cloned().collect(), ..Default::default() };
-    let states: BTreeSet<State> = request.state_filters.iter().filter_map(state_of).collect();
+    let states: SortedSet<State> = request.state_filters.iter().filter_map(state_of).collect();
     let list = List {
         states: (!request.state_filters.is_empty()).then_some(states),
         producer_ids: request.producer_id_filters.iter().copied().collect(),

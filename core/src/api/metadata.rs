@@ -1,6 +1,5 @@
 //! Metadata: brokers, topics, partitions and who leads them.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::metadata_request::MetadataRequestTopic;
@@ -18,6 +17,7 @@ use crate::edge::Effects;
 use crate::image::{MetadataImage, PartitionState, Registration, Topic};
 use crate::node::{Delayed, Node};
 use crate::rng::Rng;
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{BrokerId, TopicIdPartition, is_internal_topic};
@@ -177,7 +177,7 @@ impl Query<'_> {
 
     /// Every topic once, however often it was named.
     fn some(&self, topics: &[MetadataRequestTopic]) -> Vec<MetadataResponseTopic> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let first = topics.iter().filter(|topic| seen.insert((&topic.name, topic.topic_id)));
         first.map(|topic| self.asked(topic)).collect()
     }

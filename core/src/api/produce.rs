@@ -1,6 +1,5 @@
 //! Produce: append batches, answer when the acks level is met.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -23,6 +22,7 @@ use crate::replica::{
     About, AppendError, Appended, DelayedProduce, Guard, Prepared, ProduceSlot, Unverified, Verification,
 };
 use crate::security::acl::{Operation, ResourceType};
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{TopicIdPartition, is_internal_topic};
@@ -59,8 +59,8 @@ pub(crate) fn handle(
         api_version: call.api_version,
         response: ProduceResponse::default(),
         uncommitted: Vec::new(),
-        rebuilding: BTreeMap::new(),
-        verifying: BTreeMap::new(),
+        rebuilding: SortedMap::new(),
+        verifying: SortedMap::new(),
     };
     let mut findings = request.batches.into_iter();
     let mut index = 0;

@@ -1,6 +1,5 @@
 //! DescribeUserScramCredentials, AlterUserScramCredentials: who can log in by SCRAM.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -19,6 +18,7 @@ use crate::controller::Command;
 use crate::edge::Effects;
 use crate::image::MetadataImage;
 use crate::node::Node;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 
 /// Answers from the committed image: mechanisms and iterations, and nothing else of a password.
@@ -40,12 +40,12 @@ fn describe_users(
     image: &MetadataImage,
     asked: impl Iterator<Item = Str>,
 ) -> DescribeUserScramCredentialsResponse {
-    let mut known: BTreeMap<Str, Vec<CredentialInfo>> = BTreeMap::new();
+    let mut known: SortedMap<Str, Vec<CredentialInfo>> = SortedMap::new();
     for record in image.scram_users() {
         let info = CredentialInfo { mechanism: record.mechanism, iterations: record.iterations };
         known.entry(record.name.clone()).or_default().push(info);
     }
-    let mut is_named_twice: BTreeMap<Str, bool> = BTreeMap::new();
+    let mut is_named_twice: SortedMap<Str, bool> = SortedMap::new();
     for name in asked {
         is_named_twice.entry(name).and_modify(|twice| *twice = true).or_insert(false);
     }

@@ -1,6 +1,5 @@
 //! ShareFetch: a member of a share group says what it has done, and is given records that nobody else has.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -18,6 +17,7 @@ use crate::image::SHARE_VERSION;
 use crate::node::Node;
 use crate::node::shares::serve::{self, DelayedShare, Got, ShareFetching};
 use crate::share::session::{BEGINS, ENDS};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::types::TopicIdPartition;
 
@@ -103,7 +103,7 @@ fn begin(
     }
     let sessions_max = node.env.config.share_sessions_max;
     node.shares.sessions.take_in(&member, epoch, call.ticket.connection, sessions_max)?;
-    let forgotten: BTreeSet<TopicIdPartition> = request
+    let forgotten: SortedSet<TopicIdPartition> = request
         .forgotten_topics_data
         .iter()
         .flat_map(|ForgottenTopic { topic_id, partitions }| {
@@ -140,12 +140,12 @@ pub(crate) fn answer(
     node: &Node,
     ticket: Ticket,
     decisions: Vec<(TopicIdPartition, Option<ErrorCode>)>,
-    got: BTreeMap<TopicIdPartition, Got>,
+    got: SortedMap<TopicIdPartition, Got>,
     acquisition_lock_timeout_ms: i32,
 ) -> Response {
     let listener = node.connections.listener(ticket.connection).cloned().unwrap_or_default();
     let mut leaders = CurrentLeaders::new(&node.env.image, listener);
-    let mut partitions: BTreeMap<TopicIdPartition, PartitionData> = BTreeMap::new();
+    let mut partitions: SortedMap<TopicIdPartition, PartitionData> = SortedMap::new();
     let empty =
         |id: TopicIdPartition| PartitionData { partition_index: id.partition, ..PartitionData::default() };
     for (id, outcome) in decisions {

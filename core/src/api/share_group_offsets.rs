@@ -1,7 +1,5 @@
 //! DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets: where share groups go on.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use klamm_wire::messages::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
@@ -14,6 +12,7 @@ use crate::edge::Effects;
 use crate::group::{Command, delete_share_offsets_refusal};
 use crate::node::shares::offsets::{DelayedShareOffsets, Place};
 use crate::node::{Delayed, Node};
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
 
@@ -35,7 +34,7 @@ pub(crate) fn describe(
     node.ask_share_offsets(now, call.ticket, delayed)
 }
 
-fn waiting(altering: Option<BTreeMap<SharePartitionKey, Offset>>) -> DelayedShareOffsets {
+fn waiting(altering: Option<SortedMap<SharePartitionKey, Offset>>) -> DelayedShareOffsets {
     let (groups, partitions) = Default::default();
     DelayedShareOffsets { groups, partitions, left: 0, altering }
 }
@@ -48,7 +47,7 @@ fn described(
     node: &Node,
     group: &Str,
     topics: Option<&[DescribeShareGroupOffsetsRequestTopic]>,
-) -> Result<BTreeMap<SharePartitionKey, Place>, ErrorCode> {
+) -> Result<SortedMap<SharePartitionKey, Place>, ErrorCode> {
     let shard = node.group_shard(group)?;
     let shares = node.groups.committed(shard).and_then(|shard| shard.shares.get(group));
     let shares = shares.ok_or(ErrorCode::GROUP_ID_NOT_FOUND)?;
@@ -56,7 +55,7 @@ fn described(
         group: group.clone(),
         partition: TopicIdPartition { topic_id, partition },
     };
-    let mut places = BTreeMap::new();
+    let mut places = SortedMap::new();
     let Some(topics) = topics else {
         for (topic, (name, partitions)) in &shares.states.initialized {
             if shares.states.deleting.contains_key(topic) {
@@ -98,8 +97,8 @@ pub(crate) fn alter(
             return Some(refusal.into());
         }
     };
-    let mut places = BTreeMap::new();
-    let mut altering = BTreeMap::new();
+    let mut places = SortedMap::new();
+    let mut altering = SortedMap::new();
     for topic in request.topics {
         for asked in topic.partitions {
             let found = node.resolve(&topic.topic_name, Uuid::ZERO, asked.partition_index);

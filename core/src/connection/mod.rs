@@ -7,7 +7,7 @@
 mod envelope;
 mod login;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use klamm_wire::messages::{self, Response};
 use klamm_wire::{ApiKey, ErrorCode, Str};
@@ -16,6 +16,7 @@ use crate::config::Config;
 use crate::edge::{Channel, Client, CloseReason, ConnId, Effect, Effects, ListenerKind, Reply, Request};
 use crate::figures::{Aside, RequestKind, RequestTable};
 use crate::security::Principal;
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 
 pub use crate::types::Ticket;
@@ -105,7 +106,7 @@ impl Connection {
 /// All open connections of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Connections {
-    open: BTreeMap<ConnId, Connection>,
+    open: SortedMap<ConnId, Connection>,
     /// Connections that may have a request to start, by what they came in on.
     runnable: Runnable,
     /// What this node has answered itself.

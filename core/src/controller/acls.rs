@@ -1,6 +1,5 @@
 //! Access rules are made and taken back.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -17,6 +16,7 @@ use klamm_wire::{ErrorCode, Uuid};
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::cx::Cx;
 use crate::security::acl::{Acl, CLUSTER, Filter, ResourceType};
+use crate::sorted::SortedSet;
 
 /// The most rules one request may make or take back: what fits a batch of metadata records.
 const RULES_PER_REQUEST_MAX: usize = 10_000;
@@ -33,7 +33,7 @@ impl Controller {
         cx: &mut Cx<'_>,
         request: &CreateAclsRequest,
     ) -> Result<Outcome, Refusal> {
-        let mut known: BTreeSet<Acl> = BTreeSet::new();
+        let mut known: SortedSet<Acl> = SortedSet::new();
         if !request.creations.is_empty() {
             known.extend(self.image.acls().iter().cloned());
         }
@@ -64,7 +64,7 @@ impl Controller {
     ///
     /// Kafka: `AclControlManager.deleteAcls`.
     pub(super) fn delete_acls(&self, request: &DeleteAclsRequest) -> Result<Outcome, Refusal> {
-        let mut removed: BTreeSet<Uuid> = BTreeSet::new();
+        let mut removed: SortedSet<Uuid> = SortedSet::new();
         let mut result = |filter: &DeleteAclsFilter| {
             let filter = match Filter::try_from(filter) {
                 Ok(filter) => filter,

@@ -1,6 +1,5 @@
 //! Leaders propose who is in sync.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::alter_partition_request::{BrokerState, PartitionData as Proposal};
@@ -14,6 +13,7 @@ use crate::cx::Cx;
 use crate::event::Event;
 use crate::flaw::Flaw;
 use crate::image::{LeaderRecovery, NO_LEADER, PartitionState, Topic};
+use crate::sorted::SortedSet;
 use crate::types::{BrokerId, TopicPartition};
 
 /// Stands for the epoch of a broker whose leader does not know it; it is not checked.
@@ -38,7 +38,7 @@ impl Controller {
     ) -> Result<Outcome, Refusal> {
         self.check_epoch(request.broker_id, request.broker_epoch)?;
         let mut records = Vec::new();
-        let mut seen: BTreeSet<(Uuid, i32)> = BTreeSet::new();
+        let mut seen: SortedSet<(Uuid, i32)> = SortedSet::new();
         let topics = request.topics.iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|proposal| {
                 let index = proposal.partition_index;
@@ -138,7 +138,7 @@ impl Controller {
         let isr: Vec<BrokerId> = members.iter().map(|member| member.broker_id).collect();
         let recovery =
             LeaderRecovery::parse(proposal.leader_recovery_state).ok_or(ErrorCode::INVALID_REQUEST)?;
-        let distinct = isr.iter().collect::<BTreeSet<_>>().len() == isr.len();
+        let distinct = isr.iter().collect::<SortedSet<_>>().len() == isr.len();
         let replicas_only = isr.iter().all(|id| state.replicas.contains(id));
         let recovering = recovery == LeaderRecovery::Recovering;
         let falls_back = recovering && state.recovery == LeaderRecovery::Recovered;

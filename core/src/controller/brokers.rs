@@ -1,6 +1,5 @@
 //! Brokers register, are let in, and are forgotten.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -24,6 +23,7 @@ use crate::cx::Cx;
 use crate::event::Event;
 use crate::flaw::Flaw;
 use crate::image::{PartitionState, Registration, is_reserved_directory};
+use crate::sorted::SortedSet;
 use crate::types::{BrokerId, Offset};
 
 /// Kafka's `SecurityProtocol.PLAINTEXT`.
@@ -163,7 +163,7 @@ impl Controller {
         if dirs.iter().any(|dir| is_reserved_directory(*dir)) {
             return invalid("Reserved directory ID in request".into());
         }
-        if dirs.iter().collect::<BTreeSet<_>>().len() != dirs.len() {
+        if dirs.iter().collect::<SortedSet<_>>().len() != dirs.len() {
             return invalid("Duplicate directory ID in request".into());
         }
         for other in self.image.brokers.values().filter(|other| other.id != request.broker_id) {

@@ -1,6 +1,5 @@
 //! Settings of topics and brokers are changed.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -21,10 +20,11 @@ use crate::config::{
 use crate::cx::Cx;
 use crate::image::{BROKER_RESOURCE, GROUP_RESOURCE, MetadataImage, Resource, TOPIC_RESOURCE};
 use crate::loggers::BROKER_LOGGER_RESOURCE;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::BrokerId;
 
 /// New values by key; `None` takes a setting back.
-type Changes = BTreeMap<Str, Option<Str>>;
+type Changes = SortedMap<Str, Option<Str>>;
 
 impl Controller {
     /// Replaces all settings of each resource: what is not named is taken back.
@@ -109,7 +109,7 @@ impl Controller {
         for name in self.image.overrides(resource).keys() {
             changes.insert(name.clone(), None);
         }
-        let mut named = BTreeSet::new();
+        let mut named = SortedSet::new();
         for config in &alter.configs {
             let value = config.value.as_ref().ok_or_else(|| null_value(&config.name))?;
             if !named.insert(&config.name) {

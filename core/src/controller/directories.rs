@@ -1,7 +1,5 @@
 //! Brokers say in which of their log directories replicas lie (KIP-858).
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::messages::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
 use klamm_wire::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use klamm_wire::metadata_records::MetadataRecord;
@@ -10,6 +8,7 @@ use klamm_wire::{ErrorCode, Uuid};
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::cx::Cx;
 use crate::image::{LOST_DIRECTORY, Registration};
+use crate::sorted::SortedSet;
 
 impl Controller {
     /// Takes down where replicas lie. What lies in a directory that is not online is neither in sync nor led there, and
@@ -28,7 +27,7 @@ impl Controller {
     ) -> Result<Outcome, Refusal> {
         let broker = self.check_epoch(request.broker_id, request.broker_epoch)?;
         let mut records = alloc::vec::Vec::new();
-        let mut seen: BTreeSet<(Uuid, i32)> = BTreeSet::new();
+        let mut seen: SortedSet<(Uuid, i32)> = SortedSet::new();
         let directories = request.directories.iter().map(|directory| {
             let topics = directory.topics.iter().map(|topic| {
                 let partitions = topic.partitions.iter().map(|partition| {

@@ -1,6 +1,5 @@
 //! Elections that somebody asks for, and those the controller makes by itself now and then.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -13,6 +12,7 @@ use super::partition_change::Election;
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::cx::Cx;
 use crate::image::{NO_LEADER, PartitionState, Topic};
+use crate::sorted::SortedSet;
 
 /// The most elections the controller makes by itself in one batch of records.
 ///
@@ -62,7 +62,7 @@ impl Controller {
         let mut response = ElectLeadersResponse::default();
         match &request.topic_partitions {
             Some(asked) => {
-                let mut seen = BTreeSet::new();
+                let mut seen = SortedSet::new();
                 for topic in asked {
                     let once = topic.partitions.iter().filter(|index| seen.insert((&topic.topic, **index)));
                     let result = once.map(|index| {

@@ -1,6 +1,5 @@
 //! Topics get more partitions.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -14,6 +13,7 @@ use super::quotas::Meter;
 use super::reassignment::factor_of;
 use super::{Controller, ControllerAnswer, Outcome, PARTITIONS_PER_REQUEST_MAX, Refusal, placement};
 use crate::cx::Cx;
+use crate::sorted::SortedSet;
 use crate::types::BrokerId;
 
 impl Controller {
@@ -27,7 +27,7 @@ impl Controller {
     ) -> Outcome {
         let mut records = Vec::new();
         let mut results = Vec::new();
-        let mut seen: BTreeSet<&Str> = BTreeSet::new();
+        let mut seen: SortedSet<&Str> = SortedSet::new();
         for topic in &request.topics {
             let outcome = if seen.insert(&topic.name) {
                 let added = self.added_partitions(cx, topic);

@@ -1,6 +1,5 @@
 //! Where the replicas of new partitions go.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -9,6 +8,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::Refusal;
 use crate::image::{MetadataImage, Registration};
 use crate::rng::Rng;
+use crate::sorted::SortedMap;
 use crate::types::BrokerId;
 
 /// A broker that may get replicas.
@@ -116,7 +116,7 @@ struct Racks {
 
 impl Racks {
     fn new(candidates: &[Candidate], rng: &mut Rng) -> Self {
-        let mut racks: BTreeMap<&Option<Str>, Rack> = BTreeMap::new();
+        let mut racks: SortedMap<&Option<Str>, Rack> = SortedMap::new();
         for broker in candidates {
             let rack = racks.entry(&broker.rack).or_default();
             let stripe = if broker.active { &mut rack.active } else { &mut rack.fenced };
@@ -186,9 +186,9 @@ fn below(rng: &mut Rng, bound: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
 
     use super::*;
+    use crate::sorted::SortedSet;
 
     fn brokers(active: i32, fenced: i32) -> Vec<Candidate> {
         (0..active + fenced).map(|id| Candidate { id, rack: None, active: id < active }).collect()
@@ -200,10 +200,10 @@ mod tests {
     fn replicas_are_distinct_and_spread_evenly() {
         for seed in 0..50 {
             let placed = place(&brokers(5, 0), &mut Rng::new(seed), 20, 3).expect("enough brokers");
-            let mut leaders = BTreeMap::new();
-            let mut holders = BTreeMap::new();
+            let mut leaders = SortedMap::new();
+            let mut holders = SortedMap::new();
             for replicas in &placed {
-                assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), 3);
+                assert_eq!(replicas.iter().collect::<SortedSet<_>>().len(), 3);
                 *leaders.entry(replicas[0]).or_insert(0) += 1;
                 replicas.iter().for_each(|id| *holders.entry(*id).or_insert(0) += 1);
             }
@@ -240,9 +240,9 @@ mod tests {
         for seed in 0..50 {
             for factor in 1..=6 {
                 let placed = place(&in_racks(&racks), &mut Rng::new(seed), 12, factor).expect("enough");
-                let mut leaders = BTreeMap::new();
+                let mut leaders = SortedMap::new();
                 for replicas in &placed {
-                    assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), factor);
+                    assert_eq!(replicas.iter().collect::<SortedSet<_>>().len(), factor);
                     let mut counts = [0usize; 3];
                     replicas.iter().for_each(|id| counts[rack_of(id)] += 1);
                     let (min, max) = (counts.iter().min(), counts.iter().max());
@@ -259,7 +259,7 @@ mod tests {
     fn uneven_racks_are_used_up() {
         let placed = place(&in_racks(&[&[0], &[1, 2, 3]]), &mut Rng::new(3), 8, 4).expect("enough");
         for replicas in &placed {
-            assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), 4);
+            assert_eq!(replicas.iter().collect::<SortedSet<_>>().len(), 4);
         }
     }
 

@@ -1,6 +1,5 @@
 //! Quotas of clients are set and taken back.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 use core::net::IpAddr;
@@ -15,6 +14,7 @@ use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::quota::{
     CONNECTED, CONSUMED, Charge, Entity, MUTATED, Mutations, PRODUCED, Part, TooMany, WORKED,
 };
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 
 /// Counts the partitions that a request creates or deletes, if they are somebody's quota.
@@ -47,7 +47,7 @@ impl Controller {
     /// Kafka: `ClientQuotaControlManager.alterClientQuotas`.
     pub(super) fn alter_quotas(&self, request: &AlterClientQuotasRequest) -> Outcome {
         let mut records = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut entries = Vec::with_capacity(request.entries.len());
         for entry in &request.entries {
             let (mut error_code, mut error_message) = (ErrorCode::NONE, None);
@@ -74,13 +74,13 @@ impl Controller {
     fn alter_quota(
         &self,
         entry: &EntryData,
-        seen: &mut BTreeSet<Entity>,
+        seen: &mut SortedSet<Entity>,
     ) -> Result<Vec<MetadataRecord>, Refusal> {
         let entity = check_entity(&entry.entity)?;
         if !seen.insert(entity.clone()) {
             return Err(invalid("Ignoring duplicate entity"));
         }
-        let mut changes: BTreeMap<&Str, Option<F64>> = BTreeMap::new();
+        let mut changes: SortedMap<&Str, Option<F64>> = SortedMap::new();
         for OpData { key, value, remove } in &entry.ops {
             let value = (!remove).then_some(*value);
             if let Some(value) = value {

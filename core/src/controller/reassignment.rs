@@ -3,7 +3,6 @@
 //! A reassignment is begun by making the brokers that join replicas, too. It ends with the change of the ISR that
 //! makes them all in sync ([`super::partition_change`]), or is taken back.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -24,6 +23,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::cx::Cx;
 use crate::image::{PartitionState, Topic};
+use crate::sorted::SortedSet;
 use crate::types::BrokerId;
 
 impl Controller {
@@ -40,7 +40,7 @@ impl Controller {
         request: &AlterPartitionReassignmentsRequest,
     ) -> Outcome {
         let mut records = Vec::new();
-        let mut seen: BTreeSet<(&Str, i32)> = BTreeSet::new();
+        let mut seen: SortedSet<(&Str, i32)> = SortedSet::new();
         let responses = request.topics.iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|target| {
                 let outcome = if seen.insert((&topic.name, target.partition_index)) {

@@ -3,13 +3,13 @@
 //! It dies with the leadership. A new active controller has heard of nobody and gives every broker that is not fenced
 //! a quarter of a session before it fences it.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::quotas::Meter;
 use crate::cx::Cx;
 use crate::image::{MetadataImage, Registration};
 use crate::quota::{Charge, Mutations};
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::timer::{ControllerTimer, Timer};
 use crate::types::{BrokerId, ConnId, Offset};
@@ -29,7 +29,7 @@ fn silent_ms(cx: &Cx<'_>) -> i64 {
 /// While there are sessions, the timer for them is armed, at the end of the first one or before.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Soft {
-    sessions: BTreeMap<BrokerId, Session>,
+    sessions: SortedMap<BrokerId, Session>,
     /// When this node became the active controller.
     pub(super) began: Timestamp,
     /// When records were last decided.
@@ -175,8 +175,8 @@ impl Soft {
     pub(super) fn take_expired(&mut self, cx: &mut Cx<'_>) -> Vec<(BrokerId, Offset)> {
         let now = cx.now.monotonic;
         self.prolong(cx);
-        let expired = self.sessions.extract_if(.., |_, session| session.expires <= now);
-        let expired = expired.map(|(broker, session)| (broker, session.epoch)).collect();
+        let expired = self.sessions.take_if(|_, session| session.expires <= now);
+        let expired = expired.into_iter().map(|(broker, session)| (broker, session.epoch)).collect();
         self.arm(cx);
         expired
     }

@@ -1,6 +1,5 @@
 //! Topics are created and deleted.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -22,6 +21,7 @@ use super::{Controller, ControllerAnswer, Outcome, PARTITIONS_PER_REQUEST_MAX, R
 use crate::config::{Overrides, check_together, check_topic, describe_topic};
 use crate::cx::Cx;
 use crate::image::{NO_LEADER, TOPIC_RESOURCE, UNASSIGNED_DIRECTORY};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::{
     BrokerId, METADATA_TOPIC, OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC, is_internal_topic,
 };
@@ -41,7 +41,7 @@ struct NewTopic {
 #[derive(Default)]
 struct Creation {
     records: Vec<MetadataRecord>,
-    canonical_names: BTreeSet<Str>,
+    canonical_names: SortedSet<Str>,
 }
 
 impl Controller {
@@ -53,7 +53,7 @@ impl Controller {
         meter: &mut Meter<'_>,
         request: &CreateTopicsRequest,
     ) -> Outcome {
-        let mut times_named: BTreeMap<&Str, usize> = BTreeMap::new();
+        let mut times_named: SortedMap<&Str, usize> = SortedMap::new();
         for topic in &request.topics {
             *times_named.entry(&topic.name).or_default() += 1;
         }
@@ -211,7 +211,7 @@ impl Controller {
             return Err(instead("numPartitions"));
         }
         let invalid = |message| Refusal::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
-        let mut by_index: BTreeMap<i32, &CreatableReplicaAssignment> = BTreeMap::new();
+        let mut by_index: SortedMap<i32, &CreatableReplicaAssignment> = SortedMap::new();
         for assignment in &topic.assignments {
             if by_index.insert(assignment.partition_index, assignment).is_some() {
                 let index = assignment.partition_index;
@@ -339,7 +339,7 @@ impl Controller {
     pub(super) fn delete_topics(&self, meter: &mut Meter<'_>, request: DeleteTopicsRequest) -> Outcome {
         let mut records = Vec::new();
         let mut results = Vec::new();
-        let mut seen: BTreeMap<Uuid, usize> = BTreeMap::new();
+        let mut seen: SortedMap<Uuid, usize> = SortedMap::new();
         for state in request.topics {
             let result = match self.find_deleted(&state) {
                 Ok((name, id)) => match seen.get(&id) {

@@ -1,6 +1,5 @@
 //! The levels of features that the cluster has agreed on are changed.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -17,6 +16,7 @@ use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::config::Config;
 use crate::image::{ELIGIBLE_LEADER_REPLICAS, KRAFT_VERSION, METADATA_VERSION};
 use crate::quorum::KraftVersion;
+use crate::sorted::SortedSet;
 use crate::types::BrokerId;
 
 /// The first metadata version with records of eligible leader replicas: 4.0-IV1.
@@ -64,7 +64,7 @@ impl Controller {
     ) -> Outcome {
         let mut records = Vec::new();
         let mut outcome = Ok(());
-        let mut seen: BTreeSet<&Str> = BTreeSet::new();
+        let mut seen: SortedSet<&Str> = SortedSet::new();
         for update in &request.feature_updates {
             let updated = if seen.insert(&update.feature) {
                 self.update_feature(config, request, update, version, kraft_version)
@@ -192,7 +192,7 @@ impl Controller {
         if self.image.feature(METADATA_VERSION) < METADATA_VERSION_OF_CONTROLLERS {
             return None;
         }
-        let known: BTreeSet<BrokerId> =
+        let known: SortedSet<BrokerId> =
             self.image.controllers().map(|other| other.controller_id).chain([config.node_id]).collect();
         let silent = config.quorum_voters.iter().find(|voter| !known.contains(&voter.id));
         silent.map(|voter| {

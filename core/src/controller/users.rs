@@ -1,6 +1,5 @@
 //! Users of SCRAM: what is kept of their passwords.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::alter_user_scram_credentials_request::{
@@ -14,6 +13,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::image::METADATA_VERSION;
 use crate::security::sasl::{Credential, ITERATIONS, Scram};
+use crate::sorted::SortedMap;
 
 /// Kafka: `MetadataVersion.isScramSupported`, 3.5-IV2.
 const METADATA_VERSION_OF_USERS: i16 = 11;
@@ -23,7 +23,7 @@ impl Controller {
     ///
     /// Kafka: `ScramControlManager.alterCredentials`.
     pub(super) fn alter_users(&self, request: AlterUserScramCredentialsRequest) -> Outcome {
-        let mut changes: BTreeMap<Str, Result<MetadataRecord, Refusal>> = BTreeMap::new();
+        let mut changes: SortedMap<Str, Result<MetadataRecord, Refusal>> = SortedMap::new();
         let is_old = self.image.feature(METADATA_VERSION) < METADATA_VERSION_OF_USERS;
         let deletions = request.deletions.iter().map(|deletion| (&deletion.name, self.deletion(deletion)));
         let upsertions = request.upsertions.iter().map(|upsertion| (&upsertion.name, upsert(upsertion)));

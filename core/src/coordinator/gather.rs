@@ -1,14 +1,13 @@
 //! Requests that ask several shards: the response leaves when all have answered.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::messages::Response;
 
 use crate::connection::Ticket;
+use crate::sorted::SortedMap;
 
 /// The requests that wait, by ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Gathers(BTreeMap<Ticket, Gather>);
+pub(crate) struct Gathers(SortedMap<Ticket, Gather>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Gather {

@@ -1,11 +1,10 @@
 //! The machines of one internal topic that this node hosts, one per partition that it leads.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::{ErrorCode, Uuid};
 
 use crate::coordinator::{Hosted, Loading, ReplicatedState};
 use crate::image::MetadataImage;
+use crate::sorted::SortedMap;
 use crate::types::TopicIdPartition;
 
 /// The partition of an internal topic that a group or a transactional id lives in.
@@ -21,7 +20,7 @@ pub(crate) fn shard_of(key: &str, partitions: i32) -> i32 {
 
 /// State machines by the index of their partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Shards<M: ReplicatedState>(BTreeMap<i32, Shard<M>>);
+pub(crate) struct Shards<M: ReplicatedState>(SortedMap<i32, Shard<M>>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Shard<M: ReplicatedState> {
@@ -37,7 +36,7 @@ enum State<M: ReplicatedState> {
 
 impl<M: ReplicatedState> Default for Shards<M> {
     fn default() -> Self {
-        Self(BTreeMap::new())
+        Self(SortedMap::new())
     }
 }
 

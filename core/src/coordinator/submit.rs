@@ -1,6 +1,5 @@
 //! Letting a machine decide, and appending what it decides to its partition.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use crate::coordinator::{Envelope, Hosted, ReplicatedState, Shards, Submitted};
 use crate::cx::Cx;
 use crate::log::facts_of;
 use crate::replica::Partition;
+use crate::sorted::SortedMap;
 use crate::types::{Ticket, TopicIdPartition};
 
 /// Who asked, and what a machine answers.
@@ -45,7 +45,7 @@ pub(crate) fn submit<M: ReplicatedState>(
 /// The shard's refusal; `NOT_COORDINATOR` and `COORDINATOR_LOAD_IN_PROGRESS` where it does not serve.
 pub(crate) fn submit_to_shard<M: ReplicatedState>(
     shards: &mut Shards<M>,
-    partitions: &mut BTreeMap<TopicIdPartition, Partition>,
+    partitions: &mut SortedMap<TopicIdPartition, Partition>,
     cx: &mut Cx<'_>,
     shard: i32,
     ticket: Option<Ticket>,
@@ -63,7 +63,7 @@ pub(crate) fn submit_to_shard<M: ReplicatedState>(
 /// As [`Loading::advance`](crate::coordinator::Loading::advance).
 pub(crate) fn load_shard<M: ReplicatedState>(
     shards: &mut Shards<M>,
-    partitions: &mut BTreeMap<TopicIdPartition, Partition>,
+    partitions: &mut SortedMap<TopicIdPartition, Partition>,
     cx: &mut Cx<'_>,
     id: TopicIdPartition,
 ) -> Result<bool, ErrorCode> {

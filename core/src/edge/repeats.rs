@@ -1,6 +1,7 @@
 //! Requests that name the same thing again and again, and would be answered as often.
 
-use alloc::collections::BTreeSet;
+use crate::sorted::SortedSet;
+
 use alloc::vec::Vec;
 
 use klamm_wire::Str;
@@ -38,7 +39,7 @@ fn bound<T, K: Ord>(asked: &mut Vec<T>, key: impl Fn(&T) -> K) {
     if asked.len() <= REPEATS_MAX {
         return;
     }
-    let (mut seen, mut repeats) = (BTreeSet::new(), 0);
+    let (mut seen, mut repeats) = (SortedSet::new(), 0);
     asked.retain(|one| {
         let is_new = seen.insert(key(one));
         repeats += usize::from(!is_new);

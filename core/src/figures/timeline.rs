@@ -3,7 +3,7 @@
 //! Every node applies the same records, so each tells the same story, whoever was the controller. Nothing is decided by it, and it
 //! is kept in memory only: a node that starts tells what came after its snapshot.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -14,6 +14,7 @@ use klamm_wire::metadata_records::{ConfigRecord, MetadataRecord, PartitionChange
 use crate::config::Config;
 use crate::flaw::Flaw;
 use crate::image::{BROKER_RESOURCE, GROUP_RESOURCE, MetadataImage, PartitionState, TOPIC_RESOURCE};
+use crate::sorted::SortedMap;
 use crate::types::{BrokerId, Offset, TopicIdPartition, TopicPartition};
 
 /// So many moments are kept; the oldest are forgotten first.
@@ -99,9 +100,9 @@ pub struct Moment {
 pub(crate) struct Timeline {
     moments: VecDeque<Arc<Moment>>,
     /// Since when brokers are away.
-    away: BTreeMap<BrokerId, i64>,
+    away: SortedMap<BrokerId, i64>,
     /// Since when partitions have no leader.
-    leaderless: BTreeMap<TopicIdPartition, i64>,
+    leaderless: SortedMap<TopicIdPartition, i64>,
 }
 
 impl Timeline {

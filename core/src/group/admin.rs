@@ -1,6 +1,5 @@
 //! What administrators ask about groups: ListGroups, DescribeGroups, DeleteGroups.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -22,6 +21,7 @@ use crate::group::rebalance::fits;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft};
 use crate::group::streams::StreamsGroup;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// The kinds of groups, as Kafka spells them.
 const CLASSIC: &str = "classic";
@@ -49,8 +49,8 @@ pub(crate) struct Describe {
 /// Which groups are to be listed. Empty filters let everything through; case does not matter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct List {
-    states: BTreeSet<String>,
-    types: BTreeSet<String>,
+    states: SortedSet<String>,
+    types: SortedSet<String>,
 }
 
 impl List {
@@ -60,7 +60,7 @@ impl List {
     }
 
     fn wants(&self, state: &str, kind: &str) -> bool {
-        let passes = |filter: &BTreeSet<String>, text: &str| {
+        let passes = |filter: &SortedSet<String>, text: &str| {
             filter.is_empty() || filter.contains(&text.to_ascii_lowercase())
         };
         passes(&self.states, state) && passes(&self.types, kind)
@@ -73,8 +73,8 @@ pub(crate) fn undescribed(group: &Str, error: ErrorCode) -> DescribedGroup {
 }
 
 impl GroupShard {
-    pub(crate) fn list(&self, live: &BTreeMap<Str, Group>, list: &List) -> Vec<ListedGroup> {
-        let ids: BTreeSet<&Str> = self.groups.keys().chain(live.keys()).collect();
+    pub(crate) fn list(&self, live: &SortedMap<Str, Group>, list: &List) -> Vec<ListedGroup> {
+        let ids: SortedSet<&Str> = self.groups.keys().chain(live.keys()).collect();
         let listed = |id: &Str| {
             let group = self.view(live, id)?;
             list.wants(group.state_name(), CLASSIC).then(|| ListedGroup {
@@ -110,7 +110,7 @@ impl GroupShard {
         ids.into_iter().filter_map(listed).chain(consumers).chain(shares).chain(streams).collect()
     }
 
-    pub(crate) fn describe(&self, live: &BTreeMap<Str, Group>, describe: &Describe) -> DescribedGroup {
+    pub(crate) fn describe(&self, live: &SortedMap<Str, Group>, describe: &Describe) -> DescribedGroup {
         let id = &describe.group;
         let Some(group) = self.view(live, id) else { return not_found(describe) };
         let stable = group.protocol.as_deref().filter(|_| group.phase == Phase::Stable);
@@ -164,7 +164,7 @@ impl GroupShard {
     /// `GROUP_ID_NOT_FOUND`; `NON_EMPTY_GROUP`: stop its members first.
     fn group_to_delete(
         &self,
-        live: &BTreeMap<Str, Group>,
+        live: &SortedMap<Str, Group>,
         cx: &Cx<'_>,
         id: &Str,
     ) -> Result<Vec<Record>, ErrorCode> {
@@ -182,7 +182,7 @@ impl GroupShard {
         if !is_empty {
             return Err(ErrorCode::NON_EMPTY_GROUP);
         }
-        let mut offsets = BTreeSet::new();
+        let mut offsets = SortedSet::new();
         for (topic, partitions) in self.committed_offsets(id).into_iter().flatten() {
             offsets.extend(partitions.keys().map(|partition| (topic, *partition)));
         }

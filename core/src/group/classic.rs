@@ -12,7 +12,6 @@
 //! Empty, and when a static member of a stable group is replaced: in between, the newest record describes the
 //! generation before, and that is where a coordinator that takes over goes on.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -22,6 +21,7 @@ use crate::connection::Ticket;
 use crate::group::rebalance::{join_refusal, sync_refusal};
 use crate::group::records::{ClassicGroup, ClassicMember};
 use crate::group::{GroupAnswer, subscription};
+use crate::sorted::{SortedMap, SortedSet};
 
 /// The protocol type of consumers, whose subscriptions the coordinator can read.
 pub(crate) const CONSUMER: &str = "consumer";
@@ -120,11 +120,11 @@ pub(crate) struct Group {
     pub(crate) protocol_type: Option<Str>,
     pub(crate) protocol: Option<Str>,
     pub(crate) leader: Option<Str>,
-    pub(crate) members: BTreeMap<Str, Member>,
+    pub(crate) members: SortedMap<Str, Member>,
     /// Member ids by instance id.
-    pub(crate) instances: BTreeMap<Str, Str>,
+    pub(crate) instances: SortedMap<Str, Str>,
     /// Member ids that were handed out with `MEMBER_ID_REQUIRED` and have not come back yet.
-    pub(crate) pending: BTreeSet<Str>,
+    pub(crate) pending: SortedSet<Str>,
     pub(crate) state_timestamp: Option<i64>,
     tally: Tally,
 }
@@ -135,7 +135,7 @@ struct Tally {
     /// JoinGroups that wait.
     joining: usize,
     /// How many members can work with each protocol.
-    supporters: BTreeMap<Str, usize>,
+    supporters: SortedMap<Str, usize>,
 }
 
 impl Tally {
@@ -199,7 +199,7 @@ impl Group {
             (member.id.clone(), value)
         };
         let instance = |member: &ClassicMember| Some((member.instance_id.clone()?, member.id.clone()));
-        let members: BTreeMap<Str, Member> = record.members.iter().map(member).collect();
+        let members: SortedMap<Str, Member> = record.members.iter().map(member).collect();
         Self {
             tally: Tally::of(members.values()),
             phase: if record.members.is_empty() { Phase::Empty } else { Phase::Stable },
@@ -209,7 +209,7 @@ impl Group {
             leader: record.leader.clone(),
             members,
             instances: record.members.iter().filter_map(instance).collect(),
-            pending: BTreeSet::new(),
+            pending: SortedSet::new(),
             state_timestamp: record.state_timestamp,
         }
     }
@@ -291,10 +291,10 @@ impl Group {
     /// # Panics
     /// If there are no members, or they have nothing in common: joining checks that.
     pub(crate) fn select_protocol(&self) -> Str {
-        let mut votes: BTreeMap<&Str, usize> = BTreeMap::new();
+        let mut votes: SortedMap<&Str, usize> = SortedMap::new();
         let (_, any) =
             self.members.first_key_value().expect("a protocol is selected only in a group with members");
-        let candidates: BTreeSet<&Str> =
+        let candidates: SortedSet<&Str> =
             any.protocols.iter().map(|own| &own.name).filter(|name| self.is_candidate(name)).collect();
         for member in self.members.values() {
             let vote = member.protocols.iter().map(|own| &own.name).find(|name| candidates.contains(name));
@@ -376,13 +376,13 @@ impl Group {
     }
 
     /// What the members are subscribed to; `None` where the coordinator cannot read it.
-    pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<Str>> {
+    pub(crate) fn subscribed_topics(&self) -> Option<SortedSet<Str>> {
         let protocol = match &self.protocol {
             _ if self.protocol_type.as_deref() != Some(CONSUMER) => return None,
             Some(protocol) if !self.members.is_empty() => protocol,
-            _ => return Some(BTreeSet::new()),
+            _ => return Some(SortedSet::new()),
         };
-        let mut topics = BTreeSet::new();
+        let mut topics = SortedSet::new();
         for member in self.members.values() {
             topics.extend(subscription::topics(&member.metadata(protocol))?);
         }
@@ -390,7 +390,7 @@ impl Group {
     }
 
     /// Whether a member may be consuming the topic; a consumer whose subscription cannot be read may.
-    pub(crate) fn is_subscribed(subscribed: Option<&BTreeSet<Str>>, is_consumer: bool, topic: &str) -> bool {
+    pub(crate) fn is_subscribed(subscribed: Option<&SortedSet<Str>>, is_consumer: bool, topic: &str) -> bool {
         subscribed.map_or(is_consumer, |topics| topics.contains(topic))
     }
 
@@ -454,7 +454,7 @@ impl Group {
             Tally::of(self.members.values()),
             "the counters of the group do not match its members"
         );
-        let mut tickets = BTreeSet::new();
+        let mut tickets = SortedSet::new();
         for parked in self.parked() {
             assert!(tickets.insert(parked.ticket), "{:?} is waiting in two places", parked.ticket);
         }

@@ -1,6 +1,5 @@
 //! What a command has decided on a group, before any of it happens.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::{ErrorCode, Str};
@@ -9,6 +8,7 @@ use crate::cx::Cx;
 use crate::event::Event;
 use crate::group::rebalance::fits;
 use crate::group::records::Record;
+use crate::sorted::SortedMap;
 use crate::timer::Timer;
 
 /// Why a request is refused: the error, and a sentence for people.
@@ -29,7 +29,7 @@ impl Refusal {
 pub(super) struct Draft {
     records: Vec<Record>,
     /// Deadlines that change: milliseconds from now, `None` for one that is off.
-    timers: BTreeMap<Timer, Option<i64>>,
+    timers: SortedMap<Timer, Option<i64>>,
     events: Vec<Event>,
 }
 

@@ -1,6 +1,5 @@
 //! Committed offsets: OffsetCommit, OffsetFetch, OffsetDelete.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::offset_commit_request::OffsetCommitRequestPartition;
@@ -24,6 +23,7 @@ use crate::group::classic::{Group, Phase};
 use crate::group::rebalance::{ClassicTurn, fits};
 use crate::group::records::{CommittedOffset, Record};
 use crate::group::shard::{GroupShard, nothing};
+use crate::sorted::SortedMap;
 
 /// First version that names topics by id.
 const TOPIC_IDS: i16 = 10;
@@ -31,7 +31,7 @@ const TOPIC_IDS: i16 = 10;
 const KNOWS_GROUP_ID_NOT_FOUND: i16 = 9;
 
 /// Committed offsets of one group, by topic and partition.
-pub(crate) type GroupOffsets = BTreeMap<Str, BTreeMap<i32, CommittedOffset>>;
+pub(crate) type GroupOffsets = SortedMap<Str, SortedMap<i32, CommittedOffset>>;
 
 /// An OffsetCommit on its way to its shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -172,7 +172,7 @@ impl GroupShard {
     /// Decides an OffsetCommit.
     pub(crate) fn commit_offsets(
         &self,
-        groups: &mut BTreeMap<Str, Group>,
+        groups: &mut SortedMap<Str, Group>,
         cx: &mut Cx<'_>,
         ticket: Ticket,
         request: &Commit,
@@ -251,7 +251,7 @@ impl GroupShard {
     /// Kafka: `OffsetMetadataManager.deleteOffsets`.
     pub(crate) fn delete_offsets(
         &self,
-        groups: &BTreeMap<Str, Group>,
+        groups: &SortedMap<Str, Group>,
         cx: &Cx<'_>,
         ticket: Ticket,
         request: &OffsetDeleteRequest,
@@ -269,7 +269,7 @@ impl GroupShard {
     /// `GROUP_ID_NOT_FOUND`; `NON_EMPTY_GROUP`: members of another type than consumers may use any topic.
     fn offsets_to_delete(
         &self,
-        groups: &BTreeMap<Str, Group>,
+        groups: &SortedMap<Str, Group>,
         cx: &Cx<'_>,
         request: &OffsetDeleteRequest,
     ) -> Result<(Vec<Record>, OffsetDeleteResponse), ErrorCode> {

@@ -1,6 +1,5 @@
 //! How far groups are, for those who read figures.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
@@ -9,6 +8,7 @@ use klamm_wire::Str;
 use crate::figures::GroupKind;
 use crate::group::shard::{GroupShard, Soft};
 use crate::image::MetadataImage;
+use crate::sorted::SortedSet;
 use crate::types::{Offset, TopicIdPartition};
 
 /// What a group has committed in each partition; `None` where it subscribes and has committed nothing.
@@ -38,7 +38,7 @@ impl GroupShard {
         let (kind, members, subscribed) = self.subscribed(soft, image, group);
         let (mut offsets, mut committed_ms) = (Vec::new(), Vec::new());
         let committed = self.offsets.get(group);
-        let names: BTreeSet<&Str> =
+        let names: SortedSet<&Str> =
             committed.into_iter().flat_map(|topics| topics.keys()).chain(&subscribed).collect();
         for name in names {
             let known = committed.and_then(|topics| topics.get(name));
@@ -59,9 +59,9 @@ impl GroupShard {
     }
 
     /// The topics that members want to read. A share group has no offsets here.
-    fn subscribed(&self, soft: &Soft, image: &MetadataImage, id: &Str) -> (GroupKind, usize, BTreeSet<Str>) {
+    fn subscribed(&self, soft: &Soft, image: &MetadataImage, id: &Str) -> (GroupKind, usize, SortedSet<Str>) {
         if let Some(group) = self.shares.get(id) {
-            return (GroupKind::Share, group.members.len(), BTreeSet::new());
+            return (GroupKind::Share, group.members.len(), SortedSet::new());
         }
         if let Some(group) = self.streams.get(id) {
             return (GroupKind::Streams, group.members.len(), group.sources());
@@ -71,7 +71,7 @@ impl GroupShard {
             return (GroupKind::Consumer, group.members.len(), topics.collect());
         }
         let Some(group) = self.view(&soft.groups, id) else {
-            return (GroupKind::Classic, 0, BTreeSet::new());
+            return (GroupKind::Classic, 0, SortedSet::new());
         };
         (GroupKind::Classic, group.members.len(), group.subscribed_topics().unwrap_or_default())
     }

@@ -14,6 +14,7 @@ use crate::group::consumer::Change;
 use crate::group::share;
 use crate::group::streams;
 use crate::replica::EndOfTransaction;
+use crate::sorted::SortedSet;
 use crate::types::{LeaderEpoch, Offset};
 
 /// One change of a shard's hard state.
@@ -277,7 +278,7 @@ impl ClassicGroup {
     fn normalize(&mut self) {
         self.members.sort_by(|a, b| a.id.cmp(&b.id));
         self.members.dedup_by(|a, b| a.id == b.id);
-        let mut instances = alloc::collections::BTreeSet::new();
+        let mut instances = SortedSet::new();
         self.members.retain(|member| match &member.instance_id {
             Some(instance) => instances.insert(instance.clone()),
             None => true,

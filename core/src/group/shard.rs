@@ -1,7 +1,6 @@
 //! One shard of the group coordinator: the groups whose ids hash to one partition of `__consumer_offsets`.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -32,6 +31,7 @@ use crate::group::streams::{
 };
 use crate::group::transactions::{PendingOffsets, TransactionalCommit};
 use crate::replica::EndOfTransaction;
+use crate::sorted::SortedMap;
 use crate::timer::Timer;
 use crate::types::{Offset, TopicIdPartition};
 
@@ -84,34 +84,34 @@ pub(crate) enum Command {
 pub(crate) struct GroupShard {
     /// Index of the partition.
     pub(crate) shard: i32,
-    pub(crate) groups: BTreeMap<Str, ClassicGroup>,
+    pub(crate) groups: SortedMap<Str, ClassicGroup>,
     /// Groups of the consumer protocol (KIP-848).
-    pub(crate) consumers: BTreeMap<Str, ConsumerGroup>,
+    pub(crate) consumers: SortedMap<Str, ConsumerGroup>,
     /// Share groups (KIP-932).
-    pub(crate) shares: BTreeMap<Str, ShareGroup>,
+    pub(crate) shares: SortedMap<Str, ShareGroup>,
     /// Groups of Kafka Streams (KIP-1071).
-    pub(crate) streams: BTreeMap<Str, StreamsGroup>,
+    pub(crate) streams: SortedMap<Str, StreamsGroup>,
     /// By group.
-    pub(crate) offsets: BTreeMap<Str, GroupOffsets>,
+    pub(crate) offsets: SortedMap<Str, GroupOffsets>,
     /// Offsets that are committed if the transaction of a producer is: by producer and group.
-    pub(crate) pending: BTreeMap<i64, PendingOffsets>,
+    pub(crate) pending: SortedMap<i64, PendingOffsets>,
 }
 
 /// What the leader of a shard knows besides the records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Soft {
     /// Groups with members or with ids handed out. A group that is not here is as its record says.
-    pub(crate) groups: BTreeMap<Str, Group>,
+    pub(crate) groups: SortedMap<Str, Group>,
     /// Deleted topics whose offsets are not all forgotten yet, with their names where known.
-    pub(crate) deleted_topics: BTreeMap<Uuid, Option<Str>>,
+    pub(crate) deleted_topics: SortedMap<Uuid, Option<Str>>,
     /// Grows when topics come or go.
     pub(crate) topics_version: u64,
     /// The version at which each group of the consumer protocol has looked at its topics.
-    pub(crate) topics_seen: BTreeMap<Str, u64>,
+    pub(crate) topics_seen: SortedMap<Str, u64>,
     /// Who waits for a share group to be deleted.
-    pub(crate) deleting_shares: BTreeMap<Str, Vec<Ticket>>,
+    pub(crate) deleting_shares: SortedMap<Str, Vec<Ticket>>,
     /// Streams groups with members.
-    pub(crate) streams: BTreeMap<Str, SoftStreams>,
+    pub(crate) streams: SortedMap<Str, SoftStreams>,
 }
 
 impl Soft {
@@ -125,17 +125,17 @@ impl GroupShard {
     pub(crate) fn new(shard: i32) -> Self {
         Self {
             shard,
-            groups: BTreeMap::new(),
-            consumers: BTreeMap::new(),
-            shares: BTreeMap::new(),
-            streams: BTreeMap::new(),
-            offsets: BTreeMap::new(),
-            pending: BTreeMap::new(),
+            groups: SortedMap::new(),
+            consumers: SortedMap::new(),
+            shares: SortedMap::new(),
+            streams: SortedMap::new(),
+            offsets: SortedMap::new(),
+            pending: SortedMap::new(),
         }
     }
 
     /// The group as it is now, if there is one.
-    pub(crate) fn view<'a>(&self, live: &'a BTreeMap<Str, Group>, id: &str) -> Option<Cow<'a, Group>> {
+    pub(crate) fn view<'a>(&self, live: &'a SortedMap<Str, Group>, id: &str) -> Option<Cow<'a, Group>> {
         match live.get(id) {
             Some(group) => Some(Cow::Borrowed(group)),
             None => self.groups.get(id).map(|record| Cow::Owned(Group::load(Some(record)))),
@@ -145,7 +145,7 @@ impl GroupShard {
     /// Lets a command work on a group, if there is one.
     pub(crate) fn with_group<R>(
         &self,
-        live: &mut BTreeMap<Str, Group>,
+        live: &mut SortedMap<Str, Group>,
         cx: &mut Cx<'_>,
         id: &Str,
         out: &mut Decision<Record, GroupAnswer>,
@@ -158,7 +158,7 @@ impl GroupShard {
     /// Lets a command work on a group that comes into being if there is none.
     fn with_group_or_new<R>(
         &self,
-        live: &mut BTreeMap<Str, Group>,
+        live: &mut SortedMap<Str, Group>,
         cx: &mut Cx<'_>,
         id: &Str,
         out: &mut Decision<Record, GroupAnswer>,
@@ -183,7 +183,7 @@ impl GroupShard {
     }
 
     /// An empty classic group is deleted.
-    pub(crate) fn forget_classic(&self, live: &mut BTreeMap<Str, Group>, cx: &mut Cx<'_>, id: &Str) {
+    pub(crate) fn forget_classic(&self, live: &mut SortedMap<Str, Group>, cx: &mut Cx<'_>, id: &Str) {
         for member in live.remove(id).into_iter().flat_map(|gone| gone.pending) {
             cx.timers.cancel(&Timer::GroupMember(self.shard, id.clone(), member));
         }
@@ -225,7 +225,7 @@ impl GroupShard {
 
     fn sync(
         &self,
-        live: &mut BTreeMap<Str, Group>,
+        live: &mut SortedMap<Str, Group>,
         cx: &mut Cx<'_>,
         parked: Parked,
         request: &SyncGroupRequest,

@@ -1,13 +1,12 @@
 //! SyncGroup and Heartbeat: assignments go out, members stay alive.
 
-use alloc::collections::BTreeMap;
-
 use bytes::Bytes;
 use klamm_wire::messages::{HeartbeatRequest, SyncGroupRequest, SyncGroupResponse};
 use klamm_wire::{ErrorCode, Str};
 
 use crate::group::classic::{Parked, Phase};
 use crate::group::rebalance::{ClassicTurn, fits, sync_refusal};
+use crate::sorted::SortedMap;
 
 /// First version whose clients have to say which protocol they believe in (KIP-559).
 pub(crate) const NAMES_PROTOCOL: i16 = 5;
@@ -80,7 +79,7 @@ impl ClassicTurn<'_, '_> {
     /// The answers leave when the record is committed, so nobody consumes in a generation that a new
     /// coordinator does not know of.
     fn assign(&mut self, request: &SyncGroupRequest) {
-        let given: BTreeMap<&Str, &Bytes> =
+        let given: SortedMap<&Str, &Bytes> =
             request.assignments.iter().map(|given| (&given.member_id, &given.assignment)).collect();
         for (id, member) in &mut self.group.members {
             // A member without a part gets none; null would break clients.

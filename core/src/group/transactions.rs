@@ -1,6 +1,5 @@
 //! Offsets that are committed by a transaction: pending until its marker is in the partition.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::txn_offset_commit_request::TxnOffsetCommitRequestPartition;
@@ -19,6 +18,7 @@ use crate::group::rebalance::{ClassicTurn, fits};
 use crate::group::records::{CommittedOffset, Record};
 use crate::group::shard::{GroupShard, nothing};
 use crate::replica::EndOfTransaction;
+use crate::sorted::SortedMap;
 use crate::types::Offset;
 
 const STALE: ErrorCode = ErrorCode::STALE_MEMBER_EPOCH;
@@ -27,7 +27,7 @@ const NAMES_MEMBER: i16 = 3;
 
 /// What one producer's transaction commits, by group, topic and partition: where the record lies, and what it says.
 pub(crate) type PendingOffsets =
-    BTreeMap<Str, BTreeMap<Str, BTreeMap<i32, (Offset, Option<CommittedOffset>)>>>;
+    SortedMap<Str, SortedMap<Str, SortedMap<i32, (Offset, Option<CommittedOffset>)>>>;
 
 /// A TxnOffsetCommit on its way to its shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +80,7 @@ impl GroupShard {
     /// Kafka: `OffsetMetadataManager.commitTransactionalOffset`.
     pub(super) fn commit_in_transaction(
         &self,
-        groups: &mut BTreeMap<Str, Group>,
+        groups: &mut SortedMap<Str, Group>,
         cx: &mut Cx<'_>,
         ticket: Ticket,
         commit: &TransactionalCommit,

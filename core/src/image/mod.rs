@@ -23,6 +23,7 @@ use crate::config::{Config, ConfigLayers, GroupConfig, Overrides, TopicConfig};
 use crate::quota::Quotas;
 use crate::security::acl::{Acl, Acls};
 use crate::security::sasl::{Credential, Scram};
+use crate::sorted::SortedMap;
 use crate::types::{BrokerId, Offset, TopicIdPartition};
 
 pub use broker::Registration;
@@ -108,10 +109,10 @@ pub struct MetadataImage {
     pub brokers: BTreeMap<BrokerId, Registration>,
     /// First producer id that belongs to no block yet.
     pub next_producer_id: i64,
-    topics: BTreeMap<Uuid, Arc<Topic>>,
-    topic_ids: BTreeMap<Str, Uuid>,
-    configs: BTreeMap<Resource, Overrides>,
-    kept: BTreeMap<Kept, MetadataRecord>,
+    topics: SortedMap<Uuid, Arc<Topic>>,
+    topic_ids: SortedMap<Str, Uuid>,
+    configs: SortedMap<Resource, Overrides>,
+    kept: SortedMap<Kept, MetadataRecord>,
     /// What the kept access rules say.
     acls: Arc<Acls>,
     /// What the kept quotas say.
@@ -131,10 +132,10 @@ impl MetadataImage {
             features: BTreeMap::new(),
             brokers: BTreeMap::new(),
             next_producer_id: 0,
-            topics: BTreeMap::new(),
-            topic_ids: BTreeMap::new(),
-            configs: BTreeMap::new(),
-            kept: BTreeMap::new(),
+            topics: SortedMap::new(),
+            topic_ids: SortedMap::new(),
+            configs: SortedMap::new(),
+            kept: SortedMap::new(),
             acls: Arc::new(Acls::default()),
             quotas: Arc::new(Quotas::default()),
             open: None,

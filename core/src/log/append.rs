@@ -260,10 +260,10 @@ pub(super) fn write_file(path: &crate::disk::Path, content: Bytes) -> Vec<DiskSt
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
 
     use super::*;
     use crate::log::testing::{Harness, Spec};
+    use crate::sorted::SortedSet;
 
     fn bases(log: &Log) -> Vec<Offset> {
         log.segments.iter().map(|segment| segment.base).collect()
@@ -316,7 +316,7 @@ mod tests {
             let mut h = Harness::new();
             (h.topic.segment_ms, h.topic.segment_jitter_ms) = (500, segment_jitter_ms);
             let log = h.create();
-            let drawn: BTreeSet<i64> = (0..50).map(|_| h.with_cx(|cx| log.draw_jitter(cx))).collect();
+            let drawn: SortedSet<i64> = (0..50).map(|_| h.with_cx(|cx| log.draw_jitter(cx))).collect();
             assert!(drawn.iter().all(|ms| (0..longest).contains(ms)), "{drawn:?}");
             assert_eq!(drawn.len() > 20, segment_jitter_ms > 0, "{drawn:?}");
         }

@@ -4,7 +4,7 @@
 //! the last segment, leader epochs, ...) is copied when the log is closed. A log that is cut or compacted meanwhile says so
 //! ([`Log::is_copied`]), and is copied anew.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -15,6 +15,7 @@ use crate::cx::Cx;
 use crate::disk::{DirEntry, DiskStep, Path};
 use crate::log::segment::{Suffix, parse_name};
 use crate::log::{Log, Phase};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::Offset;
 
 /// Files read by one operation, however small they are.
@@ -35,9 +36,9 @@ struct Part {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct LogCopy {
     /// Bytes of each file that is there.
-    files: BTreeMap<Str, u64>,
+    files: SortedMap<Str, u64>,
     /// Files of which something may not be durable.
-    unsynced: BTreeSet<Str>,
+    unsynced: SortedSet<Str>,
     /// Files that the log has no more.
     surplus: Vec<Str>,
     todo: VecDeque<Part>,

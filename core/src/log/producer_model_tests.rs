@@ -1,6 +1,5 @@
 //! What a log knows of its producers against a plain list of all that they have written.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -11,6 +10,7 @@ use proptest::sample::Index;
 use crate::log::testing::Harness;
 use crate::log::transactions::AbortedTransaction;
 use crate::log::{Marker, ProducerStates, Verdict, snapshot};
+use crate::sorted::SortedMap;
 use crate::testing::for_all;
 use crate::types::Offset;
 
@@ -62,7 +62,7 @@ struct Writer {
 
 #[derive(Debug, Default)]
 struct Model {
-    writers: BTreeMap<usize, Writer>,
+    writers: SortedMap<usize, Writer>,
     /// Where ended transactions begin, and where their markers are.
     ended: Vec<(Offset, Offset)>,
     end: Offset,

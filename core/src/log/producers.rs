@@ -1,7 +1,5 @@
 //! What a log remembers of producers, so that a batch sent twice is written once and in order.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::ErrorCode;
 use klamm_wire::batch::BatchHeader;
 
@@ -10,6 +8,7 @@ use crate::flaw::Flaw;
 use crate::log::batch::has_sequence;
 use crate::log::snapshot::SnapshotEntry;
 use crate::log::transactions::{AbortedTransaction, Marker};
+use crate::sorted::SortedMap;
 use crate::types::Offset;
 
 /// Newest batches remembered per producer; a client has at most so many in flight.
@@ -143,11 +142,11 @@ impl ProducerState {
 /// disk is still a duplicate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ProducerStates {
-    by_id: BTreeMap<i64, ProducerState>,
+    by_id: SortedMap<i64, ProducerState>,
     /// Open transactions: where each begins, and whose it is.
-    open: BTreeMap<Offset, i64>,
+    open: SortedMap<Offset, i64>,
     /// Transactions whose marker may lie at or above the high watermark: where each begins, and its marker.
-    ended: BTreeMap<Offset, Offset>,
+    ended: SortedMap<Offset, Offset>,
 }
 
 impl ProducerStates {

@@ -9,7 +9,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -25,6 +25,7 @@ use crate::log::index::{find_offset, offset_entries, relative};
 use crate::log::segment::Suffix;
 use crate::log::tail::Kept;
 use crate::log::{Log, LogEvent};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::Offset;
 
 /// Chunks kept per log: what some readers have just got, and what comes next.
@@ -115,11 +116,11 @@ pub(super) struct Reader {
     ahead: Option<Offset>,
     /// How often nothing is to be read ahead: there are more readers than room.
     rests: u8,
-    wanted: BTreeMap<Offset, Wanted>,
+    wanted: SortedMap<Offset, Wanted>,
     /// Segments whose index is being read.
-    indexes: BTreeSet<Offset>,
+    indexes: SortedSet<Offset>,
     /// Lookups by timestamp: how far each has come.
-    pub(super) lookups: BTreeMap<i64, super::lookup::Progress>,
+    pub(super) lookups: SortedMap<i64, super::lookup::Progress>,
 }
 
 impl Reader {

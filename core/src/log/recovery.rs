@@ -25,7 +25,7 @@ mod repair;
 mod replaced;
 mod scan;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -43,6 +43,7 @@ use crate::log::producers::ProducerStates;
 use crate::log::segment::{Segment, Suffix, parse_name};
 use crate::log::transactions;
 use crate::log::{Log, LogEvent, LogName, Opening, Phase, checkpoint, snapshot};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::{LeaderEpoch, Offset};
 use klamm_common::epochs::LeaderEpochs;
 
@@ -117,9 +118,9 @@ pub(super) struct Loader {
     opening: Opening,
     expected: VecDeque<Expected>,
     /// Lengths of index files.
-    indexes: BTreeMap<(Offset, Suffix), u64>,
+    indexes: SortedMap<(Offset, Suffix), u64>,
     /// Producer snapshots that were not looked at and found wrong.
-    snapshots: BTreeSet<Offset>,
+    snapshots: SortedSet<Offset>,
     /// Files that nothing refers to.
     rubbish: Vec<Path>,
     /// `None` if the file is missing or damaged.
@@ -149,7 +150,7 @@ pub(super) struct Loader {
     /// The first segment that is there under the name of a deleted one.
     first_deleted: Option<Offset>,
     /// Files that have lost their `.log` while others of their segment are there.
-    orphans: BTreeSet<Offset>,
+    orphans: SortedSet<Offset>,
     aside: quarantine::Progress,
 }
 
@@ -170,8 +171,8 @@ impl Loader {
         Self {
             opening,
             expected: VecDeque::new(),
-            indexes: BTreeMap::new(),
-            snapshots: BTreeSet::new(),
+            indexes: SortedMap::new(),
+            snapshots: SortedSet::new(),
             rubbish: Vec::new(),
             epochs: None,
             active_files: (None, None),
@@ -188,7 +189,7 @@ impl Loader {
             entered: None,
             cut: None,
             first_deleted: None,
-            orphans: BTreeSet::new(),
+            orphans: SortedSet::new(),
             aside: quarantine::Progress::default(),
         }
     }
@@ -287,7 +288,7 @@ impl Log {
             return Vec::new();
         }
         let now_ms = cx.now.wall_ms;
-        let mut segments = BTreeMap::new();
+        let mut segments = SortedMap::new();
         let mut small = Vec::new();
         let files = self.files.clone();
         let loader = self.loader();

@@ -1,6 +1,6 @@
 //! A disk in memory and batches, for the tests of the log.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -18,6 +18,7 @@ use crate::job::{Job, JobDone};
 use crate::log::append::Appended;
 use crate::log::{Log, LogEvent, LogName, Opening, TailMemory};
 use crate::rng::Rng;
+use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timers;
 use crate::types::{TopicIdPartition, TopicPartition};
@@ -97,9 +98,9 @@ struct File {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Disk {
     /// Name to file, as the running system sees it.
-    names: BTreeMap<Path, usize>,
+    names: SortedMap<Path, usize>,
     /// Name to file, as a power loss leaves it.
-    durable_names: BTreeMap<Path, usize>,
+    durable_names: SortedMap<Path, usize>,
     dirs: Vec<Path>,
     files: Vec<File>,
     /// When all files were written to last, if that is known.

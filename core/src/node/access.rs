@@ -1,6 +1,5 @@
 //! Who may do what here: decisions, what is remembered of them, and who is told of those that were refused.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 
@@ -17,6 +16,7 @@ use crate::image::MetadataImage;
 use crate::node::Node;
 use crate::security::Principal;
 use crate::security::acl::{Asker, Host, Operation, ResourceType};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 
 /// Names remembered for each connection.
@@ -35,14 +35,14 @@ pub(crate) struct FilteredRequest {
     /// What was refused of it before it was served.
     pub(crate) refused: Option<Response>,
     /// Whose topics it has asked for without naming them: groups, or `""` if there is only one.
-    pub(crate) unnamed: BTreeSet<Str>,
+    pub(crate) unnamed: SortedSet<Str>,
 }
 
 /// What a node keeps about access besides the rules. Empty where everybody may do everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Access {
-    asked: BTreeMap<Ticket, FilteredRequest>,
-    known: BTreeMap<ConnId, Known>,
+    asked: SortedMap<Ticket, FilteredRequest>,
+    known: SortedMap<ConnId, Known>,
     denials: Denials,
     /// Every rule that was committed when this node started is known. Before, only super users are.
     is_loaded: bool,
@@ -54,7 +54,7 @@ struct Known {
     /// As the connection says it: a request in an envelope may come from somebody else.
     client: (Principal, Str),
     asker: Asker,
-    topics: BTreeMap<Str, Rights>,
+    topics: SortedMap<Str, Rights>,
 }
 
 /// Sets of operations, a bit for each.
@@ -68,7 +68,7 @@ struct Rights {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Denials {
     since: Timestamp,
-    told: BTreeSet<(Asker, Operation, ResourceType, Str)>,
+    told: SortedSet<(Asker, Operation, ResourceType, Str)>,
     untold: u64,
 }
 
@@ -145,7 +145,7 @@ impl Access {
 impl Known {
     fn of(call: &Call) -> Self {
         let client = (call.principal.clone(), call.peer.host.clone());
-        Self { client, asker: asker_of(call), topics: BTreeMap::new() }
+        Self { client, asker: asker_of(call), topics: SortedMap::new() }
     }
 }
 

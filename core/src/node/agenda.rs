@@ -1,6 +1,6 @@
 //! What follows from an input and has to be done before `handle` returns.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::UpdateFeaturesRequest;
@@ -10,6 +10,7 @@ use klamm_wire::{ErrorCode, Uuid};
 use crate::connection::Ticket;
 use crate::disk::DirIndex;
 use crate::share::session::Member;
+use crate::sorted::SortedSet;
 use crate::types::TopicIdPartition;
 
 /// Something one component wants of another, done after the call that wanted it has ended.
@@ -60,9 +61,9 @@ pub(crate) enum Next {
 /// else is left that could give them more to send.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Agenda {
-    partitions: BTreeSet<TopicIdPartition>,
+    partitions: SortedSet<TopicIdPartition>,
     tasks: VecDeque<Task>,
-    senders: BTreeSet<Sender>,
+    senders: SortedSet<Sender>,
 }
 
 impl Agenda {

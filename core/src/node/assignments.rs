@@ -9,7 +9,6 @@
 //!
 //! Source: KIP-858. Kafka: `AssignmentsManager`, which lets replicas be used meanwhile.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
@@ -21,6 +20,7 @@ use crate::edge::{Effects, Purpose};
 use crate::image::LOST_DIRECTORY;
 use crate::node::peers::{Asked, Lost};
 use crate::node::{Node, Phase};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 use crate::types::{Offset, TopicIdPartition};
@@ -43,13 +43,13 @@ const REPLICAS_MAX: usize = 2250;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Assignments {
     /// Replicas that lie elsewhere than the controller believes.
-    untold: BTreeSet<TopicIdPartition>,
+    untold: SortedSet<TopicIdPartition>,
     /// Replicas that have lost synced records, while the metadata does not say so.
-    lost: BTreeSet<TopicIdPartition>,
+    lost: SortedSet<TopicIdPartition>,
     /// Of replicas in use, where the log is cut once the metadata says so.
-    damaged: BTreeMap<TopicIdPartition, Offset>,
+    damaged: SortedMap<TopicIdPartition, Offset>,
     /// Replicas that were cut, and whose leaders have not heard where they go on. They would count them for what they held before.
-    restarted: BTreeSet<TopicIdPartition>,
+    restarted: SortedSet<TopicIdPartition>,
     is_asking: bool,
     /// Nothing is sent before.
     retry_at: Option<Timestamp>,
@@ -180,7 +180,7 @@ impl Node {
     }
 
     fn assignment_request(&self, told: &[(TopicIdPartition, Place)]) -> AssignReplicasToDirsRequest {
-        let mut directories: BTreeMap<Uuid, BTreeMap<Uuid, Vec<PartitionData>>> = BTreeMap::new();
+        let mut directories: SortedMap<Uuid, SortedMap<Uuid, Vec<PartitionData>>> = SortedMap::new();
         for (id, place) in told {
             let directory = match place {
                 Place::In(dir) => {
@@ -193,7 +193,7 @@ impl Node {
             topics.entry(id.topic_id).or_default().push(partition);
         }
         let topic = |(topic_id, partitions)| TopicData { topic_id, partitions };
-        let directory = |(id, topics): (Uuid, BTreeMap<Uuid, Vec<PartitionData>>)| DirectoryData {
+        let directory = |(id, topics): (Uuid, SortedMap<Uuid, Vec<PartitionData>>)| DirectoryData {
             id,
             topics: topics.into_iter().map(topic).collect(),
         };
@@ -247,7 +247,7 @@ impl Node {
 }
 
 /// The replicas of which the controller has not taken down what it was told.
-fn refused(answer: &AssignReplicasToDirsResponse) -> BTreeSet<TopicIdPartition> {
+fn refused(answer: &AssignReplicasToDirsResponse) -> SortedSet<TopicIdPartition> {
     let topics = answer.directories.iter().flat_map(|directory| &directory.topics);
     let partitions =
         topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, partition)));

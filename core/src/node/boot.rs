@@ -1,6 +1,5 @@
 //! The start of a node: directories first, then the metadata log.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -23,6 +22,7 @@ use crate::node::moves::parse_future;
 use crate::node::synced_offsets::SYNCED_OFFSETS;
 use crate::node::{Node, Phase};
 use crate::quorum;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{METADATA_PARTITION, METADATA_TOPIC, Offset, TopicPartition};
@@ -422,13 +422,13 @@ fn check_owner(dir: DirIndex, config: &crate::config::Config, meta: &MetaPropert
 }
 
 /// Of two checkpoints of recovery points, what is newer of each log.
-fn take_greatest(known: &mut BTreeMap<TopicPartition, Offset>, read: BTreeMap<TopicPartition, Offset>) {
+fn take_greatest(known: &mut SortedMap<TopicPartition, Offset>, read: SortedMap<TopicPartition, Offset>) {
     for (log, offset) in read {
         let known = known.entry(log).or_default();
         *known = offset.max(*known);
     }
 }
 
-fn read_offsets(content: &Bytes) -> BTreeMap<TopicPartition, Offset> {
+fn read_offsets(content: &Bytes) -> SortedMap<TopicPartition, Offset> {
     checkpoint::parse_offsets(content).unwrap_or_default().into_iter().collect()
 }

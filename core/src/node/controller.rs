@@ -1,6 +1,5 @@
 //! The active controller of a node: it decides while the quorum is led from here.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::Response;
@@ -14,6 +13,7 @@ use crate::event::Reason;
 use crate::flaw::Flaw;
 use crate::image::MetadataImage;
 use crate::node::{Node, Task};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::{BrokerId, ConnId, METADATA_PARTITION, TopicIdPartition};
 
@@ -169,14 +169,14 @@ impl Node {
     }
 
     fn answer_when_open(&mut self, fx: &mut Effects, ticket: Ticket, response: Response) {
-        let names: BTreeSet<&Str> = match &response {
+        let names: SortedSet<&Str> = match &response {
             Response::CreateTopics(created) => created.topics.iter().map(|topic| &topic.name).collect(),
             Response::CreatePartitions(created) => created.results.iter().map(|topic| &topic.name).collect(),
-            _ => BTreeSet::new(),
+            _ => SortedSet::new(),
         };
         let topic_of = |id: &TopicIdPartition| self.env.image.topic_by_id(id.topic_id);
         let is_new = |id: &&TopicIdPartition| topic_of(id).is_some_and(|topic| names.contains(&topic.name));
-        let waiting: BTreeSet<TopicIdPartition> = self.opening.iter().filter(is_new).copied().collect();
+        let waiting: SortedSet<TopicIdPartition> = self.opening.iter().filter(is_new).copied().collect();
         if waiting.is_empty() {
             return self.answer(fx, ticket, response);
         }

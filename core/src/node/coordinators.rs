@@ -4,7 +4,6 @@
 //! states of share groups stands in their [`Coordinator`]; the controller has a log and a life of its own (`controller.rs`).
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -18,6 +17,7 @@ use crate::group::GroupShard;
 use crate::node::{Env, Node};
 use crate::replica::Partition;
 use crate::share::coordinator::ShareShard;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::transaction::TransactionShard;
 use crate::types::{Offset, TopicIdPartition};
@@ -68,7 +68,7 @@ pub(crate) trait Coordinator: ReplicatedState {
 /// The parts of a node that a coordinator works with.
 pub(crate) struct Parts<'a, S: ReplicatedState> {
     pub(crate) shards: &'a mut Shards<S>,
-    pub(crate) partitions: &'a mut BTreeMap<TopicIdPartition, Partition>,
+    pub(crate) partitions: &'a mut SortedMap<TopicIdPartition, Partition>,
     pub(crate) env: &'a mut Env,
 }
 

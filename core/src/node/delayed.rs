@@ -1,7 +1,5 @@
 //! Requests that wait for something: the purgatory.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::messages::Response;
 
 use crate::api::{DelayedMetadata, DelayedToken};
@@ -13,6 +11,7 @@ use crate::node::shares::serve::DelayedShare;
 use crate::replica::{
     DelayedDeletion, DelayedFetch, DelayedLookup, DelayedMarkers, DelayedOffsets, DelayedProduce,
 };
+use crate::sorted::SortedMap;
 
 /// A request that has begun and cannot be answered yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -46,7 +45,7 @@ pub(crate) enum Delayed {
 /// All delayed requests of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct DelayedTable {
-    table: BTreeMap<Ticket, Delayed>,
+    table: SortedMap<Ticket, Delayed>,
     /// How many of them there are of those that are told apart.
     counts: DelayedCounts,
 }

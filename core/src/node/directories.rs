@@ -5,7 +5,6 @@
 //!
 //! Source: KIP-112, KIP-858. Kafka: `LogManager`, `ReplicaManager.handleLogDirFailure`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::Response;
@@ -16,6 +15,7 @@ use crate::edge::{Effect, Effects};
 use crate::event::{Event, Reason};
 use crate::node::directory::Directory;
 use crate::node::{Node, Phase, Task};
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{METADATA_PARTITION, TopicIdPartition, TopicPartition};
@@ -24,7 +24,7 @@ use crate::types::{METADATA_PARTITION, TopicIdPartition, TopicPartition};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Offline {
     /// With the directory, if it has failed since the start: before, nobody has seen where they lie.
-    pub(crate) replicas: BTreeMap<TopicIdPartition, Option<DirIndex>>,
+    pub(crate) replicas: SortedMap<TopicIdPartition, Option<DirIndex>>,
 }
 
 impl Offline {

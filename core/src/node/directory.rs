@@ -1,6 +1,5 @@
 //! One log directory: who it belongs to, what lies in it, and the checkpoints over all its logs.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -12,6 +11,7 @@ use klamm_wire::{ClusterId, Uuid};
 use crate::connection::Ticket;
 use crate::disk::{Checkpoint, DirIndex, DiskErrorKind, Path};
 use crate::properties;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::{BrokerId, Offset, TopicIdPartition, TopicPartition};
 
 /// Names of the files of a directory that are not logs.
@@ -39,11 +39,11 @@ pub(crate) struct Directory {
     /// Broker epoch of the last life that has held anything here, however it ended; -1 if none did.
     pub(crate) synced_broker_epoch: i64,
     /// Logs found: directory name to topic and, if its file could be read, topic id.
-    pub(crate) logs: BTreeMap<TopicPartition, Option<Uuid>>,
+    pub(crate) logs: SortedMap<TopicPartition, Option<Uuid>>,
     /// Of these, the ones that held something.
-    pub(crate) written: BTreeSet<TopicPartition>,
+    pub(crate) written: SortedSet<TopicPartition>,
     /// Logs that were there before Klamm had written anything: see [`Opening`](crate::log::Opening::is_from_kafka).
-    pub(crate) from_kafka: BTreeSet<TopicPartition>,
+    pub(crate) from_kafka: SortedSet<TopicPartition>,
     /// How many partitions of this broker lie here and are not in `logs` any more.
     pub(crate) held: usize,
     /// Names to remove before anything is opened.
@@ -57,24 +57,24 @@ pub(crate) struct Directory {
     /// How often it is being told which life it belongs to.
     pub(crate) signing: u32,
     /// As read at start.
-    pub(crate) recovery_points: BTreeMap<TopicPartition, Offset>,
-    pub(crate) log_start_offsets: BTreeMap<TopicPartition, Offset>,
-    pub(crate) high_watermarks: BTreeMap<TopicPartition, Offset>,
-    pub(crate) first_dirty_offsets: BTreeMap<TopicPartition, Offset>,
+    pub(crate) recovery_points: SortedMap<TopicPartition, Offset>,
+    pub(crate) log_start_offsets: SortedMap<TopicPartition, Offset>,
+    pub(crate) high_watermarks: SortedMap<TopicPartition, Offset>,
+    pub(crate) first_dirty_offsets: SortedMap<TopicPartition, Offset>,
     /// Logs that were synced since it was last written down, and those it was written down of since all recovery points were.
-    pub(crate) synced: BTreeSet<TopicIdPartition>,
-    pub(crate) synced_before: BTreeSet<TopicIdPartition>,
+    pub(crate) synced: SortedSet<TopicIdPartition>,
+    pub(crate) synced_before: SortedSet<TopicIdPartition>,
     /// Whether the last life has left such a file.
     pub(crate) has_synced_offsets: bool,
     /// What the checkpoint of compaction says, or is about to.
-    pub(crate) first_dirty_written: BTreeMap<TopicPartition, Offset>,
+    pub(crate) first_dirty_written: SortedMap<TopicPartition, Offset>,
     /// Checkpoints on their way to the disk.
-    pub(crate) writing: BTreeSet<Checkpoint>,
+    pub(crate) writing: SortedSet<Checkpoint>,
     /// Of these, the ones that have to be written again.
-    pub(crate) stale: BTreeSet<Checkpoint>,
+    pub(crate) stale: SortedSet<Checkpoint>,
     /// Of the checkpoints by which a log is opened, those that may still speak of a log of an earlier topic.
     /// Until there are none, no log is created: it could be opened by what was true of its namesake.
-    pub(crate) forgetting: BTreeSet<Checkpoint>,
+    pub(crate) forgetting: SortedSet<Checkpoint>,
     /// Answers that leave once the log starts that are written next, or now, are durable.
     pub(crate) after_log_starts: Vec<(Ticket, Response)>,
     pub(crate) after_next_log_starts: Vec<(Ticket, Response)>,
@@ -128,26 +128,26 @@ impl Directory {
             clean: false,
             previous_broker_epoch: -1,
             synced_broker_epoch: -1,
-            logs: BTreeMap::new(),
-            written: BTreeSet::new(),
-            from_kafka: BTreeSet::new(),
+            logs: SortedMap::new(),
+            written: SortedSet::new(),
+            from_kafka: SortedSet::new(),
             held: 0,
             rubbish: Vec::new(),
             clearing: false,
             is_new: false,
             beginning: Bytes::new(),
             signing: 0,
-            recovery_points: BTreeMap::new(),
-            log_start_offsets: BTreeMap::new(),
-            high_watermarks: BTreeMap::new(),
-            first_dirty_offsets: BTreeMap::new(),
-            synced: BTreeSet::new(),
-            synced_before: BTreeSet::new(),
+            recovery_points: SortedMap::new(),
+            log_start_offsets: SortedMap::new(),
+            high_watermarks: SortedMap::new(),
+            first_dirty_offsets: SortedMap::new(),
+            synced: SortedSet::new(),
+            synced_before: SortedSet::new(),
             has_synced_offsets: false,
-            first_dirty_written: BTreeMap::new(),
-            writing: BTreeSet::new(),
-            stale: BTreeSet::new(),
-            forgetting: BTreeSet::new(),
+            first_dirty_written: SortedMap::new(),
+            writing: SortedSet::new(),
+            stale: SortedSet::new(),
+            forgetting: SortedSet::new(),
             after_log_starts: Vec::new(),
             after_next_log_starts: Vec::new(),
             begin_lower: Vec::new(),
@@ -211,7 +211,7 @@ impl MetaProperties {
         let text = core::str::from_utf8(content).map_err(|_| String::from("it is not text"))?;
         let entries =
             properties::parse(text).map_err(|at| format!("line {} has an escape that is none", at.line))?;
-        let values: BTreeMap<&str, &str> =
+        let values: SortedMap<&str, &str> =
             entries.iter().map(|entry| (&*entry.key, entry.value.trim())).collect();
         let value = |key: &str| values.get(key).copied().ok_or_else(|| format!("{key} is missing"));
         let node_id = values.get("node.id").or_else(|| values.get("broker.id"));
@@ -247,7 +247,7 @@ pub(crate) fn encode_names<'a>(names: impl Iterator<Item = &'a TopicPartition>) 
 }
 
 /// The other way round. A line that is no name is left out.
-pub(crate) fn parse_names(content: &[u8]) -> BTreeSet<TopicPartition> {
+pub(crate) fn parse_names(content: &[u8]) -> SortedSet<TopicPartition> {
     String::from_utf8_lossy(content).lines().filter_map(parse_log_name).collect()
 }
 

@@ -4,7 +4,6 @@
 //! way. While there is no controller, or another one takes over, it is sent again until its time is up. It may so be
 //! executed twice, and its client be told that a topic exists which it has just created, as with Kafka.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -16,6 +15,7 @@ use crate::connection::{Answer, Call, FRAME_SIZE, Ticket};
 use crate::edge::{CloseReason, Effects, Purpose, Request};
 use crate::node::Node;
 use crate::node::peers::{Asked, Lost};
+use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 
@@ -34,7 +34,7 @@ pub(crate) struct Forwarded {
 
 /// Requests passed on and not answered yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Forwarding(BTreeMap<Ticket, Forwarded>);
+pub(crate) struct Forwarding(SortedMap<Ticket, Forwarded>);
 
 impl Node {
     /// Passes a client's request on to the active controller; answered when that has answered.

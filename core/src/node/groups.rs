@@ -1,6 +1,5 @@
 //! The group coordinator on this node.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -17,6 +16,7 @@ use crate::flaw::Flaw;
 use crate::group::{Command, DeletedTopic, GroupAnswer, GroupShard};
 use crate::node::coordinators::{Coordinator, Parts, ShardCommand};
 use crate::node::{Node, Sender, Task};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{OFFSETS_TOPIC, Offset, TopicIdPartition};
@@ -144,7 +144,7 @@ impl Node {
     fn forget_topics_of_shares(&mut self, now: Now, fx: &mut Effects, shard: i32) {
         let Some(hosted) = self.groups.shards.hosted_mut(shard) else { return };
         let topics = hosted.committed().shares.values().flat_map(|group| group.state_topics());
-        let gone: BTreeSet<Uuid> =
+        let gone: SortedSet<Uuid> =
             topics.filter(|topic| self.env.image.topic_by_id(*topic).is_none()).collect();
         for id in gone {
             let command = Command::TopicsDeleted(vec![DeletedTopic { id, name: None }]);

@@ -14,6 +14,7 @@ use crate::group::{Command, DeletedTopic};
 use crate::image::{BROKER_RESOURCE, MetadataImage, PartitionState, Resource, TOPIC_RESOURCE, Topic};
 use crate::node::{Env, Node, Phase, Sender, Task};
 use crate::replica::Partition;
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::{METADATA_PARTITION, TopicIdPartition, TopicPartition};
 use crate::{api, share};
@@ -108,7 +109,7 @@ impl Node {
 
     /// Somebody has died or is back: whose records are waited for to go may have changed.
     fn wake_all_deletions(&mut self, now: Now, fx: &mut Effects) {
-        let mut waiting = alloc::collections::BTreeSet::new();
+        let mut waiting = SortedSet::new();
         for partition in self.partitions.values_mut() {
             waiting.append(&mut partition.take_deletion_waiters());
         }

@@ -1,6 +1,5 @@
 //! ISRs that leaders here propose to the controller: one request at a time, all partitions in it.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
@@ -10,6 +9,7 @@ use crate::edge::{Effects, Purpose};
 use crate::node::Node;
 use crate::node::peers::{Asked, Lost};
 use crate::replica::{Altered, Partition};
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{LeaderEpoch, TopicIdPartition};
@@ -47,7 +47,7 @@ impl Node {
     }
 
     fn alter_request(&self) -> AlterPartitionRequest {
-        let mut topics: BTreeMap<klamm_wire::Uuid, Vec<PartitionData>> = BTreeMap::new();
+        let mut topics: SortedMap<klamm_wire::Uuid, Vec<PartitionData>> = SortedMap::new();
         for id in &self.proposed {
             let leader = self.partitions[id].leader().expect("a partition that is listed has a proposed ISR");
             let proposal = leader.proposal().expect("a partition that is listed has a proposed ISR");
@@ -94,7 +94,7 @@ impl Node {
         &mut self,
         now: Now,
         fx: &mut Effects,
-        asked: &BTreeMap<TopicIdPartition, (LeaderEpoch, i32)>,
+        asked: &SortedMap<TopicIdPartition, (LeaderEpoch, i32)>,
         answer: &AlterPartitionResponse,
     ) {
         for topic in &answer.topics {

@@ -42,7 +42,6 @@ mod tests;
 mod topic_creation;
 mod transactions;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -68,6 +67,7 @@ use crate::quota::Rates;
 use crate::replica::{FetchSessions, Fetcher, Partition, Throttles};
 use crate::rng::Rng;
 use crate::share::coordinator::ShareCoordinator;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::timer::{Timer, Timers};
 use crate::transaction::TransactionCoordinator;
@@ -145,7 +145,7 @@ pub struct Node {
     pub(crate) delayed: DelayedTable,
     pub(crate) sessions: FetchSessions,
     pub(crate) directories: Vec<Directory>,
-    pub(crate) partitions: BTreeMap<TopicIdPartition, Partition>,
+    pub(crate) partitions: SortedMap<TopicIdPartition, Partition>,
     /// What has failed with its directory.
     pub(crate) offline: directories::Offline,
     /// What the controller is told of directories.
@@ -153,13 +153,13 @@ pub struct Node {
     /// Replicas on their way from one directory to another.
     pub(crate) moves: moves::Moves,
     /// Partitions that are being deleted.
-    pub(crate) deleting: BTreeMap<TopicIdPartition, Partition>,
+    pub(crate) deleting: SortedMap<TopicIdPartition, Partition>,
     /// New partitions whose directory name still belongs to one that is being deleted.
     pub(crate) unnamed: Vec<(TopicPartition, TopicIdPartition)>,
     /// Logs that are being opened or created.
-    pub(crate) opening: BTreeSet<TopicIdPartition>,
+    pub(crate) opening: SortedSet<TopicIdPartition>,
     /// Answers about new partitions, held until these are open.
-    pub(crate) held: Vec<(BTreeSet<TopicIdPartition>, Ticket, Response)>,
+    pub(crate) held: Vec<(SortedSet<TopicIdPartition>, Ticket, Response)>,
     pub(crate) metadata: Metadata,
     pub(crate) lifecycle: Lifecycle,
     pub(crate) producer_ids: ProducerIds,
@@ -172,16 +172,16 @@ pub struct Node {
     /// What share groups do in the partitions led here.
     pub(crate) shares: Shares,
     /// By leader.
-    pub(crate) fetchers: BTreeMap<BrokerId, Fetcher>,
+    pub(crate) fetchers: SortedMap<BrokerId, Fetcher>,
     /// How fast throttled replicas are copied.
     pub(crate) throttles: Throttles,
     /// When there was last something that followers may have to fetch and have not asked for: a partition with another
     /// leader, or a broker that may join an ISR.
     pub(crate) followers_changed_at: Timestamp,
     /// Partitions whose leader here has a proposal to be sent.
-    proposed: BTreeSet<TopicIdPartition>,
+    proposed: SortedSet<TopicIdPartition>,
     /// Whether proposals are under way to the controller.
-    altering: Option<BTreeMap<TopicIdPartition, (LeaderEpoch, i32)>>,
+    altering: Option<SortedMap<TopicIdPartition, (LeaderEpoch, i32)>>,
     /// No proposals are sent before.
     alter_retry_at: Option<Timestamp>,
     /// What clients have asked of the controller through this broker.
@@ -193,12 +193,12 @@ pub struct Node {
     /// What clients with quotas have taken.
     pub(crate) rates: Rates,
     /// Connections on which this node serves itself.
-    own_connections: BTreeMap<Channel, ConnId>,
+    own_connections: SortedMap<Channel, ConnId>,
     own_connections_opened: u64,
     /// What follows from the input that is being handled.
     pub(crate) agenda: Agenda,
     /// What was done here to partitions that are elsewhere now, by topic.
-    departed: Aside<BTreeMap<Str, Traffic>>,
+    departed: Aside<SortedMap<Str, Traffic>>,
     /// What other leaders were asked for those who read figures.
     surveys: survey::Surveys,
     /// How far an orderly stop has come.
@@ -238,25 +238,25 @@ impl Node {
             delayed: DelayedTable::default(),
             sessions: FetchSessions::default(),
             directories,
-            partitions: BTreeMap::new(),
+            partitions: SortedMap::new(),
             offline: directories::Offline::default(),
             assignments: assignments::Assignments::default(),
             moves: moves::Moves::default(),
-            deleting: BTreeMap::new(),
+            deleting: SortedMap::new(),
             unnamed: Vec::new(),
-            opening: BTreeSet::new(),
+            opening: SortedSet::new(),
             held: Vec::new(),
-            fetchers: BTreeMap::new(),
+            fetchers: SortedMap::new(),
             throttles: Throttles::default(),
             followers_changed_at: Timestamp::default(),
-            proposed: BTreeSet::new(),
+            proposed: SortedSet::new(),
             altering: None,
             alter_retry_at: None,
             forwarding: forwarding::Forwarding::default(),
             peers: Peers::default(),
             access: access::Access::default(),
             rates: Rates::default(),
-            own_connections: BTreeMap::new(),
+            own_connections: SortedMap::new(),
             own_connections_opened: 0,
             agenda: Agenda::default(),
             departed: Aside::default(),

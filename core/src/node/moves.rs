@@ -16,7 +16,6 @@
 //! Source: KIP-113, KIP-858. Kafka: `ReplicaAlterLogDirsThread`, which appends to a second log what it reads from the first, and
 //! tells the controller before the exchange.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -36,6 +35,7 @@ use crate::log::{LogCopy, Opening};
 use crate::node::directory::{KAFKAS_LOGS, encode_names};
 use crate::node::{Node, Phase};
 use crate::replica::throttle_bound;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::types::{Offset, TopicIdPartition, TopicPartition};
@@ -82,10 +82,10 @@ struct Move {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Moves {
     /// Where replicas are to lie that have not set out yet, or are not here yet.
-    wanted: BTreeMap<TopicIdPartition, DirIndex>,
-    under_way: BTreeMap<TopicIdPartition, Move>,
+    wanted: SortedMap<TopicIdPartition, DirIndex>,
+    under_way: SortedMap<TopicIdPartition, Move>,
     /// Replicas that were closed to move, and are not used again yet.
-    away: BTreeSet<TopicIdPartition>,
+    away: SortedSet<TopicIdPartition>,
 }
 
 /// A copy that does not count yet.

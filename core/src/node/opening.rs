@@ -1,6 +1,5 @@
 //! The logs of a broker: which directory each lies in, which belong to nobody, and when they can be used.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -17,6 +16,7 @@ use crate::node::directory::Directory;
 use crate::node::metadata::Metadata;
 use crate::node::{Node, Phase, Task};
 use crate::replica::Partition;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::types::{METADATA_PARTITION, TopicIdPartition, TopicPartition};
 
@@ -157,11 +157,12 @@ impl Node {
         let is_here = |name: &TopicPartition, id: &Option<Uuid>| {
             owner(name, id).is_some_and(|partition| partition.replicas.contains(&me))
         };
-        let mut cleared: BTreeMap<DirIndex, Misplaced> = BTreeMap::new();
+        let mut cleared: SortedMap<DirIndex, Misplaced> = SortedMap::new();
         for directory in self.directories.iter_mut().filter(|directory| directory.is_online()) {
             let misplaced = cleared.entry(directory.index).or_default();
-            misplaced.strays = directory.logs.extract_if(.., |name, id| owner(name, id).is_none()).collect();
-            misplaced.moved = directory.logs.extract_if(.., |name, id| !is_here(name, id)).collect();
+            misplaced.strays =
+                directory.logs.take_if(|name, id| owner(name, id).is_none()).into_iter().collect();
+            misplaced.moved = directory.logs.take_if(|name, id| !is_here(name, id)).into_iter().collect();
         }
         for (name, dir) in self.superfluous_copies() {
             self.directories[usize::from(dir)].logs.remove(&name);
@@ -179,7 +180,7 @@ impl Node {
     ///
     /// Kafka refuses to start, and lets the operator choose.
     fn superfluous_copies(&self) -> Vec<(TopicPartition, DirIndex)> {
-        let mut places: BTreeMap<&TopicPartition, Vec<&Directory>> = BTreeMap::new();
+        let mut places: SortedMap<&TopicPartition, Vec<&Directory>> = SortedMap::new();
         for directory in self.online() {
             directory.logs.keys().for_each(|name| places.entry(name).or_default().push(directory));
         }
@@ -251,7 +252,7 @@ impl Node {
 
     fn open_assigned(&mut self, now: Now, fx: &mut Effects) {
         let node_id = self.env.config.node_id;
-        let mut assigned = BTreeMap::new();
+        let mut assigned = SortedMap::new();
         for topic in self.env.image.topics() {
             for (index, partition) in &topic.partitions {
                 if partition.replicas.contains(&node_id) {

@@ -1,6 +1,5 @@
 //! Checkpoints now and then, and the orderly stop: logs, checkpoints, marker, in this order.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::Response;
@@ -13,6 +12,7 @@ use crate::log::checkpoint;
 use crate::node::directory::{self, CLEAN_SHUTDOWN, Directory};
 use crate::node::{Node, Phase};
 use crate::replica::Partition;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::types::{Offset, TopicIdPartition, TopicPartition};
 
@@ -102,7 +102,7 @@ impl Node {
         let unopened = directory.logs.keys();
         let unopened =
             unopened.filter_map(|name| Some((name.clone(), *directory.first_dirty_offsets.get(name)?)));
-        let entries: BTreeMap<_, _> = entries.chain(unopened).collect();
+        let entries: SortedMap<_, _> = entries.chain(unopened).collect();
         if entries == directory.first_dirty_written {
             return Vec::new();
         }

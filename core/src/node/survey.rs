@@ -4,7 +4,6 @@
 //! Whoever wants to know the lag reads what is committed first and asks then, so a log that grows meanwhile makes it larger by a
 //! few records, and never negative.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::Str;
@@ -15,6 +14,7 @@ use crate::edge::{Channel, Effect, Effects, Purpose};
 use crate::figures::EndOffsets;
 use crate::node::{Asked, Lost, Node, Phase};
 use crate::peer::Outgoing;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::types::{BrokerId, Offset, TopicIdPartition};
 
@@ -43,13 +43,13 @@ impl End {
 
 /// What is asked for somebody who reads figures, by the number that he has given it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Surveys(BTreeMap<u64, Survey>);
+pub(crate) struct Surveys(SortedMap<u64, Survey>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Survey {
     /// Answers that have not come.
     left: usize,
-    found: BTreeMap<TopicIdPartition, (Option<Offset>, Option<Offset>)>,
+    found: SortedMap<TopicIdPartition, (Option<Offset>, Option<Offset>)>,
 }
 
 impl Node {
@@ -62,7 +62,7 @@ impl Node {
         partitions: Vec<TopicIdPartition>,
     ) {
         let mut survey = Survey::default();
-        let mut elsewhere: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
+        let mut elsewhere: SortedMap<BrokerId, SortedMap<Str, Vec<i32>>> = SortedMap::new();
         for id in partitions {
             let held = self.partitions.get(&id).filter(|partition| partition.log.is_open());
             if let Some(partition) = held {
@@ -143,7 +143,7 @@ impl Node {
     }
 }
 
-fn question(topics: &BTreeMap<Str, Vec<i32>>, end: End) -> ListOffsetsRequest {
+fn question(topics: &SortedMap<Str, Vec<i32>>, end: End) -> ListOffsetsRequest {
     let partition = |index: &i32| ListOffsetsPartition {
         partition_index: *index,
         timestamp: end.timestamp(),

@@ -1,6 +1,5 @@
 //! Creating topics that are used before they exist, internal ones among them.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::create_topics_request::CreatableTopic;
@@ -14,6 +13,7 @@ use crate::edge::{Effect, Effects, Purpose};
 use crate::event::Event;
 use crate::node::peers::{Asked, Lost};
 use crate::node::{Delayed, Node};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::{OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC};
 
@@ -25,11 +25,11 @@ const DEFAULT: i32 = -1;
 /// Topics whose creation is under way.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct TopicCreation {
-    names: BTreeSet<Str>,
+    names: SortedSet<Str>,
     /// Requests for metadata that wait for such topics. Some of them may be answered, or gone.
-    waiting: BTreeSet<Ticket>,
+    waiting: SortedSet<Ticket>,
     /// Internal topics that were refused, and told so.
-    refused: BTreeSet<Str>,
+    refused: SortedSet<Str>,
 }
 
 impl TopicCreation {

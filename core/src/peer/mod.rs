@@ -7,7 +7,7 @@
 //! A node asks itself the same way as others: requests to its own id are put aside for it to serve.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use klamm_wire::frame::RequestHeader;
@@ -15,6 +15,7 @@ use klamm_wire::messages;
 
 use crate::cx::Cx;
 use crate::edge::{Address, Channel, Effect, PeerRequest, Purpose};
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::timer::Timer;
 use crate::types::BrokerId;
@@ -60,14 +61,14 @@ struct Requests<A> {
 /// - A channel with requests in flight has its timer armed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Peers<A> {
-    channels: BTreeMap<Channel, Requests<A>>,
+    channels: SortedMap<Channel, Requests<A>>,
     /// Requests to this node itself, to be served in order.
     own: VecDeque<(Channel, PeerRequest)>,
 }
 
 impl<A> Default for Peers<A> {
     fn default() -> Self {
-        Self { channels: BTreeMap::new(), own: VecDeque::new() }
+        Self { channels: SortedMap::new(), own: VecDeque::new() }
     }
 }
 

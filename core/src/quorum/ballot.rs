@@ -1,8 +1,7 @@
 //! Votes being collected, and requests that are repeated until they are answered.
 
-use alloc::collections::BTreeMap;
-
 use super::voters::VoterSet;
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::types::BrokerId;
 
@@ -50,7 +49,7 @@ enum Vote {
 /// meanwhile.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Ballot {
-    votes: BTreeMap<BrokerId, Vote>,
+    votes: SortedMap<BrokerId, Vote>,
 }
 
 impl Ballot {

@@ -342,10 +342,10 @@ fn sole_partition(mut response: FetchResponse) -> Option<PartitionData> {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
 
     use super::*;
     use crate::config::Config;
+    use crate::sorted::SortedSet;
     use crate::testing::Stage;
 
     /// Goal: followers of one leader do not give it up in the same moment, and all of them do before a leader that sees
@@ -355,7 +355,7 @@ mod tests {
         let mut stage = Stage::new(Config { quorum_fetch_timeout_ms: 2000, ..Config::default() });
         let address = Address { host: "h".into(), port: 1 };
         let mut draw = || Follower::new(&mut stage.cx(), 2, address.clone()).patience_ms;
-        let drawn: BTreeSet<i64> = (0..50).map(|_| draw()).collect();
+        let drawn: SortedSet<i64> = (0..50).map(|_| draw()).collect();
         assert!(drawn.iter().all(|ms| (2000..2500).contains(ms)), "{drawn:?}");
         assert!(drawn.len() > 25, "{drawn:?}");
     }

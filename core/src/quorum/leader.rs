@@ -1,6 +1,5 @@
 //! Leading: how far the voters are, what is committed by it, and whether a majority is still there.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -21,6 +20,7 @@ use crate::cx::Cx;
 use crate::edge::ConnId;
 use crate::event::Event;
 use crate::flaw::Flaw;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::types::{BrokerId, LeaderEpoch, Offset};
 
@@ -55,19 +55,19 @@ pub(super) struct Leader {
     granted_by: Vec<BrokerId>,
     /// What this leader has found to be committed.
     high_watermark: Option<Offset>,
-    pub(super) progress: BTreeMap<ReplicaKey, Progress>,
+    pub(super) progress: SortedMap<ReplicaKey, Progress>,
     /// BeginQuorumEpoch, to every voter that does not fetch.
-    begin: BTreeMap<BrokerId, Call>,
+    begin: SortedMap<BrokerId, Call>,
     /// Voters that have fetched since the majority was last seen.
-    fetched: BTreeSet<BrokerId>,
+    fetched: SortedSet<BrokerId>,
     /// When to resign if no majority has fetched.
     majority_deadline: Timestamp,
     /// Fetches that wait for something new.
-    pub(super) parked: BTreeMap<Ticket, Parked>,
+    pub(super) parked: SortedMap<Ticket, Parked>,
     /// Changes of voters that somebody waits for; one at a time.
     pub(super) changes: Vec<VoterChange>,
     /// What configured voters have said of themselves.
-    pub(super) reported_voters: BTreeMap<BrokerId, VoterNode>,
+    pub(super) reported_voters: SortedMap<BrokerId, VoterNode>,
 }
 
 impl Leader {
@@ -76,13 +76,13 @@ impl Leader {
             epoch_start_offset,
             granted_by,
             high_watermark: None,
-            progress: BTreeMap::new(),
-            begin: BTreeMap::new(),
-            fetched: BTreeSet::new(),
+            progress: SortedMap::new(),
+            begin: SortedMap::new(),
+            fetched: SortedSet::new(),
             majority_deadline: majority_deadline(cx),
-            parked: BTreeMap::new(),
+            parked: SortedMap::new(),
             changes: Vec::new(),
-            reported_voters: BTreeMap::new(),
+            reported_voters: SortedMap::new(),
         }
     }
 

@@ -81,7 +81,7 @@ mod vote;
 mod voter_change;
 mod voters;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -95,6 +95,7 @@ use crate::cx::Cx;
 use crate::disk::{DiskDone, DiskError, Path, QuorumOp};
 use crate::edge::{Address, ConnId};
 use crate::figures::QuorumFigures;
+use crate::sorted::SortedMap;
 use crate::types::{BrokerId, LeaderEpoch, METADATA_TOPIC, Offset};
 
 pub(crate) use event::{FetchPlan, QuorumEvent, QuorumRequest};
@@ -186,7 +187,7 @@ pub(crate) struct Quorum {
     reading: Vec<Reading>,
     snapshots: Snapshots,
     /// Parts of snapshots that are being read for others.
-    serving: BTreeMap<Chunk, Vec<Origin>>,
+    serving: SortedMap<Chunk, Vec<Origin>>,
 }
 
 impl Quorum {
@@ -208,7 +209,7 @@ impl Quorum {
             is_stopping: false,
             reading: Vec::new(),
             snapshots: Snapshots::default(),
-            serving: BTreeMap::new(),
+            serving: SortedMap::new(),
         }
     }
 

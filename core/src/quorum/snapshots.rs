@@ -1,11 +1,11 @@
 //! Which snapshots there are, and which may go.
 
-use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::snapshot::SnapshotId;
 use crate::disk::DirEntry;
+use crate::sorted::SortedMap;
 use crate::types::{LeaderEpoch, Offset};
 
 /// How many snapshots are kept: the newest, and one to fall back to if the newest cannot be read.
@@ -15,7 +15,7 @@ const KEPT: usize = 2;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Snapshots {
     /// Whole ones, and their sizes in bytes.
-    on_disk: BTreeMap<SnapshotId, u64>,
+    on_disk: SortedMap<SnapshotId, u64>,
     /// Files that are no snapshots any more: damaged ones, and what a crash left half-written.
     rubbish: Vec<String>,
     /// The one that is on its way to the disk, and its size.

@@ -1,6 +1,5 @@
 //! Who votes: the set of voters, and how it has changed along the log.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -11,6 +10,7 @@ use klamm_wire::{Str, Uuid};
 use super::store::StateVersion;
 use crate::config::Config;
 use crate::edge::Address;
+use crate::sorted::SortedMap;
 use crate::types::{BrokerId, Offset};
 
 /// A replica of the metadata log: a node, and the directory its log lies in. A node whose disk was replaced is
@@ -68,7 +68,7 @@ pub(crate) struct VoterNode {
 
 /// The voters, by id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct VoterSet(pub(crate) BTreeMap<BrokerId, VoterNode>);
+pub(crate) struct VoterSet(pub(crate) SortedMap<BrokerId, VoterNode>);
 
 impl VoterSet {
     /// The configured voters. A controller to which no quorum is configured is a quorum of its own.

@@ -1,11 +1,11 @@
 //! Who has changed how many partitions lately, at the active controller.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use klamm_wire::F64;
 
 use super::rates::Payer;
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 
 /// So many seconds' worth may be taken at once. Kafka: `controller.quota.window.num` of a second each.
@@ -29,7 +29,7 @@ pub(crate) struct Charge {
 ///
 /// Kafka: `ControllerMutationQuotaManager`, `TokenBucket`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Mutations(BTreeMap<Payer, Bucket>);
+pub(crate) struct Mutations(SortedMap<Payer, Bucket>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Bucket {

@@ -1,6 +1,5 @@
 //! Who has taken how much lately.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use klamm_wire::{F64, Str};
@@ -8,6 +7,7 @@ use klamm_wire::{F64, Str};
 use super::limits::whole;
 use super::{CONNECTED, Entity, Part, WORKED};
 use crate::replica::Rate;
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::types::{ConnId, Ticket};
 
@@ -35,12 +35,12 @@ const WORK_EXCESS_MAX: Duration = Duration::from_secs(1);
 /// What was taken from this broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Rates {
-    rates: BTreeMap<(&'static str, Payer), Rate>,
+    rates: SortedMap<(&'static str, Payer), Rate>,
     /// At how many payers the next look is due.
     look_at: usize,
-    asked: BTreeMap<Ticket, Metered>,
+    asked: SortedMap<Ticket, Metered>,
     /// Whose requests are not to take too long, by connection, with the microseconds of a second that they may.
-    workers: BTreeMap<ConnId, (Payer, u64)>,
+    workers: SortedMap<ConnId, (Payer, u64)>,
     /// Whether the driver says how long requests take.
     pub(crate) measures_work: bool,
 }

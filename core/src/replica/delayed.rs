@@ -1,6 +1,5 @@
 //! What a request that waits at a partition remembers.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -15,6 +14,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use crate::connection::Call;
 use crate::replica::{Guard, Place, Prepared, SessionKey};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
@@ -35,9 +35,9 @@ pub(crate) struct DelayedProduce {
     /// Appended, waiting for the high watermark: slot, partition, watermark needed.
     pub(crate) uncommitted: Vec<(ProduceSlot, TopicIdPartition, Offset)>,
     /// Waiting for a rebuilt batch.
-    pub(crate) rebuilding: BTreeMap<u32, (ProduceSlot, TopicIdPartition, Option<Guard>)>,
+    pub(crate) rebuilding: SortedMap<u32, (ProduceSlot, TopicIdPartition, Option<Guard>)>,
     /// Waiting for the coordinator of the transaction they are part of.
-    pub(crate) verifying: BTreeMap<u32, Unverified>,
+    pub(crate) verifying: SortedMap<u32, Unverified>,
 }
 
 /// A batch whose transaction the coordinator has to know of first.
@@ -120,7 +120,7 @@ pub(crate) struct DelayedFetch {
     /// When to answer with what there is.
     pub(crate) deadline: Timestamp,
     /// Partitions that the disk was asked for, with their places in the request.
-    pub(crate) awaited: BTreeSet<(TopicIdPartition, usize)>,
+    pub(crate) awaited: SortedSet<(TopicIdPartition, usize)>,
     /// What all partitions bring to the answer, or are about to.
     pub(crate) bytes: usize,
     /// Whether its session has partitions that nothing is known to have happened to.
@@ -253,7 +253,7 @@ mod tests {
             response: ProduceResponse { responses: vec![topic], ..ProduceResponse::default() },
             uncommitted: vec![(slot(1), id, 51)],
             rebuilding: [(0, (slot(2), id, None))].into(),
-            verifying: BTreeMap::new(),
+            verifying: SortedMap::new(),
         };
         assert!(!delayed.is_done() && !delayed.is_appended());
         delayed.fail_rest(ErrorCode::NOT_LEADER_OR_FOLLOWER);

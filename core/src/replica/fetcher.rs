@@ -5,7 +5,6 @@
 //!
 //! Source: KIP-227, KIP-595 (divergence in fetches). Kafka: `ReplicaFetcherThread`, `FetchSessionHandler`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -14,6 +13,7 @@ use klamm_wire::messages::FetchRequest;
 use klamm_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
 
 use crate::config::Config;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{LeaderEpoch, Offset, TopicIdPartition};
 
@@ -72,13 +72,13 @@ pub(crate) enum Readiness {
 ///   changed, however many partitions are followed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Fetcher {
-    partitions: BTreeMap<TopicIdPartition, Followed>,
+    partitions: SortedMap<TopicIdPartition, Followed>,
     /// The next request looks at these: what is to be said of them may have changed, or they rest, or are not in sync.
-    unsettled: BTreeSet<TopicIdPartition>,
+    unsettled: SortedSet<TopicIdPartition>,
     session_id: i32,
     session_epoch: i32,
     /// What the leader believes, by partition.
-    session: BTreeMap<TopicIdPartition, Position>,
+    session: SortedMap<TopicIdPartition, Position>,
     is_fetching: bool,
     /// The leader could not be reached or had no answer: nothing is sent before.
     retry_at: Option<Timestamp>,

@@ -6,7 +6,6 @@
 //!
 //! Source: KIP-497, KIP-966, KIP-903, KIP-841; `AsyncIsr.tla`. Kafka: `Partition`, `Replica`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -16,6 +15,7 @@ use crate::config::Config;
 use crate::cx::Cx;
 use crate::flaw::Flaw;
 use crate::image::{LeaderRecovery, MetadataImage, PartitionState};
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::types::{BrokerId, LeaderEpoch, Offset};
 
@@ -82,7 +82,7 @@ pub(crate) struct Leader {
     /// As recorded by the controller.
     state: PartitionState,
     proposal: Option<Proposal>,
-    followers: BTreeMap<BrokerId, Progress>,
+    followers: SortedMap<BrokerId, Progress>,
 }
 
 impl Leader {
@@ -94,7 +94,7 @@ impl Leader {
             epoch_start_offset,
             state,
             proposal: None,
-            followers: BTreeMap::new(),
+            followers: SortedMap::new(),
         };
         leader.take_assignment(cx);
         if leader.state.recovery == LeaderRecovery::Recovering {

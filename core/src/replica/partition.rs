@@ -1,6 +1,5 @@
 //! One partition: what this node is for it, over its log.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -20,6 +19,7 @@ use crate::log::{Log, LogEvent, LogName, Opening};
 use crate::replica::follower::{Follower, Marks};
 use crate::replica::leader::{Altered, FollowerFetch, Leader};
 use crate::replica::transactions::Verifications;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{LeaderEpoch, Offset, TopicIdPartition, TopicPartition};
 
@@ -61,19 +61,19 @@ pub(crate) struct Partition {
     role: Role,
     high_watermark: Offset,
     /// Requests that wait for the high watermark to reach an offset.
-    committed_waiters: BTreeMap<Offset, Vec<Ticket>>,
+    committed_waiters: SortedMap<Offset, Vec<Ticket>>,
     /// Requests that wait until this node alone holds everything below an offset.
-    held_waiters: BTreeMap<Offset, Vec<Ticket>>,
+    held_waiters: SortedMap<Offset, Vec<Ticket>>,
     /// Requests that nobody is told of, until everything below an offset is out of this node's memory.
-    written_waiters: BTreeMap<Offset, Vec<Ticket>>,
+    written_waiters: SortedMap<Offset, Vec<Ticket>>,
     /// Fetches of clients that wait for the high watermark to move at all.
-    fetch_waiters: BTreeSet<Ticket>,
+    fetch_waiters: SortedSet<Ticket>,
     /// Fetches of followers that wait for the log to grow.
-    follower_waiters: BTreeSet<Ticket>,
+    follower_waiters: SortedSet<Ticket>,
     /// Requests that wait for the disk to bring records or indexes.
-    disk_waiters: BTreeSet<Ticket>,
+    disk_waiters: SortedSet<Ticket>,
     /// Requests that wait for followers to raise the starts of their logs.
-    deletion_waiters: BTreeSet<Ticket>,
+    deletion_waiters: SortedSet<Ticket>,
     /// As they were when waiting fetches were looked at last.
     seen: Seen,
     /// What this leader asks the coordinator of transactions.
@@ -143,13 +143,13 @@ impl Partition {
             is_unplaced: false,
             role: Role::Idle,
             high_watermark,
-            committed_waiters: BTreeMap::new(),
-            held_waiters: BTreeMap::new(),
-            written_waiters: BTreeMap::new(),
-            fetch_waiters: BTreeSet::new(),
-            follower_waiters: BTreeSet::new(),
-            disk_waiters: BTreeSet::new(),
-            deletion_waiters: BTreeSet::new(),
+            committed_waiters: SortedMap::new(),
+            held_waiters: SortedMap::new(),
+            written_waiters: SortedMap::new(),
+            fetch_waiters: SortedSet::new(),
+            follower_waiters: SortedSet::new(),
+            disk_waiters: SortedSet::new(),
+            deletion_waiters: SortedSet::new(),
             seen: Seen::default(),
             verifications: Verifications::default(),
             traffic: Aside::default(),
@@ -586,7 +586,7 @@ impl Partition {
     }
 
     /// Takes who waits for the low watermark.
-    pub(crate) fn take_deletion_waiters(&mut self) -> BTreeSet<Ticket> {
+    pub(crate) fn take_deletion_waiters(&mut self) -> SortedSet<Ticket> {
         core::mem::take(&mut self.deletion_waiters)
     }
 
@@ -603,10 +603,10 @@ impl Partition {
     }
 
     /// Takes the fetches that have something new to read.
-    pub(crate) fn take_fetch_waiters(&mut self) -> BTreeSet<Ticket> {
+    pub(crate) fn take_fetch_waiters(&mut self) -> SortedSet<Ticket> {
         let now = Seen { high_watermark: self.high_watermark, log_end_offset: self.log.log_end_offset() };
         let before = core::mem::replace(&mut self.seen, now);
-        let mut ready = BTreeSet::new();
+        let mut ready = SortedSet::new();
         if now.high_watermark != before.high_watermark {
             ready.append(&mut self.fetch_waiters);
         }
@@ -617,19 +617,19 @@ impl Partition {
     }
 
     /// Takes the fetches that wait for records: what they believe of leader and epoch is out of date.
-    pub(crate) fn take_readers(&mut self) -> BTreeSet<Ticket> {
+    pub(crate) fn take_readers(&mut self) -> SortedSet<Ticket> {
         let mut readers = core::mem::take(&mut self.fetch_waiters);
         readers.append(&mut self.follower_waiters);
         readers
     }
 
     /// Takes everyone who waits for the disk.
-    pub(crate) fn take_disk_waiters(&mut self) -> BTreeSet<Ticket> {
+    pub(crate) fn take_disk_waiters(&mut self) -> SortedSet<Ticket> {
         core::mem::take(&mut self.disk_waiters)
     }
 
     /// Takes everyone who waits for anything: the partition goes away, or is led by somebody else.
-    pub(crate) fn take_all_waiters(&mut self) -> BTreeSet<Ticket> {
+    pub(crate) fn take_all_waiters(&mut self) -> SortedSet<Ticket> {
         let mut all = core::mem::take(&mut self.fetch_waiters);
         all.append(&mut self.follower_waiters);
         all.append(&mut self.disk_waiters);
@@ -664,7 +664,7 @@ impl Partition {
 }
 
 /// Takes what waits for offsets up to `end`.
-fn take_up_to(waiters: &mut BTreeMap<Offset, Vec<Ticket>>, end: Offset, ready: &mut Vec<Ticket>) {
+fn take_up_to(waiters: &mut SortedMap<Offset, Vec<Ticket>>, end: Offset, ready: &mut Vec<Ticket>) {
     while let Some(entry) = waiters.first_entry().filter(|entry| *entry.key() <= end) {
         ready.extend(entry.remove());
     }

@@ -10,7 +10,6 @@
 //! Of a replica's session a partition *rests* while the replica has all of it and was told so. A fetch looks at none that rests: it
 //! costs what has changed, however many partitions the session has. A partition wakes when its marks or its leader change.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::messages::FetchRequest;
@@ -19,6 +18,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use crate::connection::Ticket;
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition, fetching_replica};
 
@@ -65,9 +65,9 @@ struct Session {
     /// The replica that fetches; `None` of a consumer.
     replica: Option<BrokerId>,
     /// Those that are looked at, in the order they are served; those that returned data go to the end.
-    order: BTreeMap<u64, PartitionKey>,
+    order: SortedMap<u64, PartitionKey>,
     next_rank: u64,
-    partitions: BTreeMap<PartitionKey, SessionFetch>,
+    partitions: SortedMap<PartitionKey, SessionFetch>,
     /// The fetch that was parked last.
     parked: Option<Ticket>,
 }
@@ -75,9 +75,9 @@ struct Session {
 /// All sessions of a broker, at most `max.incremental.fetch.session.cache.slots`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct FetchSessions {
-    sessions: BTreeMap<i32, Session>,
+    sessions: SortedMap<i32, Session>,
     /// Partitions that rest, and in which sessions.
-    resting: BTreeMap<TopicIdPartition, BTreeSet<i32>>,
+    resting: SortedMap<TopicIdPartition, SortedSet<i32>>,
 }
 
 /// A partition that rests no longer.
@@ -272,9 +272,9 @@ impl Session {
             created: now,
             last_used: now,
             replica,
-            order: BTreeMap::new(),
+            order: SortedMap::new(),
             next_rank: 0,
-            partitions: BTreeMap::new(),
+            partitions: SortedMap::new(),
             parked: None,
         };
         for fetch in wanted {

@@ -5,8 +5,6 @@
 //! after its transaction has ended, would open one that nobody ever ends. A *guard* names the question: an answer that
 //! arrives after a marker answers a question about another transaction, and means nothing (KIP-890).
 
-use alloc::collections::BTreeMap;
-
 use bytes::Bytes;
 use klamm_wire::ErrorCode;
 use klamm_wire::batch::{BatchHeader, ControlRecord};
@@ -15,6 +13,7 @@ use crate::cx::Cx;
 use crate::flaw::Flaw;
 use crate::log::{Verdict, facts_of};
 use crate::replica::Partition;
+use crate::sorted::SortedMap;
 use crate::types::Offset;
 
 /// Names a question of a leader about a transaction; never used twice by one leader.
@@ -45,7 +44,7 @@ struct Question {
 /// Questions about transactions, by producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Verifications {
-    by_producer: BTreeMap<i64, Question>,
+    by_producer: SortedMap<i64, Question>,
     guards: u64,
     /// Up to this one they are of an earlier epoch of leadership.
     forgotten: u64,

@@ -22,12 +22,12 @@
 //!
 //! Source: KIP-932. Kafka: `SharePartition`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::share_fetch_response::AcquiredRecords;
 use klamm_wire::{ErrorCode, Str};
 
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::types::Offset;
 
@@ -172,7 +172,7 @@ pub(crate) struct SharePartition {
     /// Exclusive: from here on nothing was ever given to anybody.
     end_offset: Offset,
     /// By first offset; they cover everything between start and end.
-    runs: BTreeMap<Offset, Run>,
+    runs: SortedMap<Offset, Run>,
     /// Whether the share coordinator has been asked to write something.
     is_writing: bool,
     /// The start offset that the share coordinator was told last; -1 for none.
@@ -185,7 +185,7 @@ impl SharePartition {
     /// A group begins here.
     pub(crate) fn begin(start_offset: Offset) -> Self {
         assert!(start_offset >= 0, "the start offset of a share group must not be negative");
-        let runs = BTreeMap::new();
+        let runs = SortedMap::new();
         Self {
             start_offset,
             end_offset: start_offset,
@@ -250,7 +250,7 @@ impl SharePartition {
         while let Some(first) = self.runs.first_entry().filter(|first| first.get().is_done()) {
             self.start_offset = first.remove().end;
         }
-        let mut joined: BTreeMap<Offset, Run> = BTreeMap::new();
+        let mut joined: SortedMap<Offset, Run> = SortedMap::new();
         for (first, run) in core::mem::take(&mut self.runs) {
             match joined.last_entry() {
                 Some(mut last)

@@ -1,6 +1,5 @@
 //! A share-partition against a naive model, and the cases that KIP-932 tells.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -8,6 +7,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::partition::{Acknowledgement, AcquireRequest, Outcome, SharePartition, Span, StateBatch, Write};
 use crate::rng::Rng;
+use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 use crate::types::Offset;
 
@@ -235,8 +235,8 @@ fn runs_say_what_a_table_of_records_says() {
     for seed in 0..200 {
         let mut rng = Rng::new(seed);
         let mut partition = begun(0);
-        let mut table: BTreeMap<Offset, (Fate, i16)> = BTreeMap::new();
-        let mut kept: BTreeMap<Offset, (Outcome, i16)> = BTreeMap::new();
+        let mut table: SortedMap<Offset, (Fate, i16)> = SortedMap::new();
+        let mut kept: SortedMap<Offset, (Outcome, i16)> = SortedMap::new();
         let mut kept_start = 0;
         let log: Vec<Span> = (0..12).map(|index| span(index * 3, index * 3 + 2)).collect();
         for _ in 0..120 {

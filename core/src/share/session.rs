@@ -9,12 +9,12 @@
 //!
 //! Source: KIP-932. Kafka: `ShareSessionCache`, `ShareSession`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::{ErrorCode, Str};
 
 use crate::edge::ConnId;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::TopicIdPartition;
 
 /// The epoch of a request that begins a session.
@@ -38,8 +38,8 @@ struct Session {
 /// Every session of this broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ShareSessions {
-    sessions: BTreeMap<Member, Session>,
-    by_connection: BTreeSet<(ConnId, Member)>,
+    sessions: SortedMap<Member, Session>,
+    by_connection: SortedSet<(ConnId, Member)>,
 }
 
 impl ShareSessions {
@@ -84,7 +84,7 @@ impl ShareSessions {
         &mut self,
         member: &Member,
         added: impl Iterator<Item = TopicIdPartition>,
-        forgotten: &BTreeSet<TopicIdPartition>,
+        forgotten: &SortedSet<TopicIdPartition>,
     ) -> Vec<TopicIdPartition> {
         let Some(session) = self.sessions.get_mut(member) else { return Vec::new() };
         let partitions = &mut session.partitions;

@@ -10,6 +10,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use crate::connection::Ticket;
 use crate::cx::Cx;
+use crate::sorted::SortedSet;
 use crate::transaction::TransactionAnswer;
 use crate::transaction::shard::{Decided, TransactionShard, answer_only, write};
 use crate::transaction::state::{EPOCH_MAX, Partitions, State};
@@ -56,7 +57,7 @@ impl Add {
 
     /// An answer for each partition.
     pub(crate) fn answer_each(&self, error_of: impl Fn(&Str, i32) -> ErrorCode) -> TransactionAnswer {
-        let topic = |(name, indexes): (&Str, &alloc::collections::BTreeSet<i32>)| {
+        let topic = |(name, indexes): (&Str, &SortedSet<i32>)| {
             let partition = |index: &i32| AddPartitionsToTxnPartitionResult {
                 partition_index: *index,
                 partition_error_code: error_of(name, *index),

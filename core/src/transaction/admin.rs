@@ -1,6 +1,5 @@
 //! What administrators ask about transactions: ListTransactions, DescribeTransactions.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::describe_transactions_response::{TopicData, TransactionState as Described};
@@ -9,6 +8,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use crate::cx::Cx;
 use crate::group::compile_for_ids;
+use crate::sorted::SortedSet;
 use crate::transaction::State;
 use crate::transaction::shard::TransactionShard;
 use crate::transaction::state::Transaction;
@@ -16,8 +16,8 @@ use crate::transaction::state::Transaction;
 /// Which transactions are to be listed. Empty filters let everything through.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct List {
-    pub(crate) states: Option<BTreeSet<State>>,
-    pub(crate) producer_ids: BTreeSet<i64>,
+    pub(crate) states: Option<SortedSet<State>>,
+    pub(crate) producer_ids: SortedSet<i64>,
     /// Only those that have been open for longer; negative for all.
     pub(crate) longer_than_ms: i64,
     /// An expression that the whole id has to match.

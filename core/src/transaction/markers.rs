@@ -2,10 +2,9 @@
 //!
 //! Nothing of this is in the log: a new coordinator finds what is decided and not complete, and says all of it again.
 
-use alloc::collections::BTreeMap;
-
 use klamm_wire::{ErrorCode, Str};
 
+use crate::sorted::SortedMap;
 use crate::transaction::state::{State, Transaction};
 use crate::types::{BrokerId, TopicPartition};
 
@@ -16,7 +15,7 @@ pub(crate) struct Ending {
     pub(crate) producer_epoch: i16,
     pub(crate) commit: bool,
     pub(crate) client_version: i16,
-    pub(crate) left: BTreeMap<TopicPartition, Told>,
+    pub(crate) left: SortedMap<TopicPartition, Told>,
     /// A leader knows of a later coordinator: that one ends it, and this one says no more.
     pub(crate) is_abandoned: bool,
 }

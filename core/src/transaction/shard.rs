@@ -1,7 +1,6 @@
 //! One shard of the transaction coordinator: the transactional ids that hash to one partition of
 //! `__transaction_state`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -12,6 +11,7 @@ use crate::connection::Ticket;
 use crate::coordinator::{Decision, ReplicatedState};
 use crate::cx::Cx;
 use crate::image::TRANSACTION_VERSION;
+use crate::sorted::SortedMap;
 use crate::timer::Timer;
 use crate::transaction::add::Add;
 use crate::transaction::admin::List;
@@ -44,7 +44,7 @@ pub(crate) enum Command {
 pub(crate) struct TransactionShard {
     /// Index of the partition.
     pub(crate) shard: i32,
-    pub(crate) transactions: BTreeMap<Str, Transaction>,
+    pub(crate) transactions: SortedMap<Str, Transaction>,
 }
 
 /// What the leader of a shard knows besides the records.
@@ -53,9 +53,9 @@ pub(crate) struct Soft {
     /// The leader epoch of the partition: it fences the markers of earlier coordinators.
     pub(crate) coordinator_epoch: LeaderEpoch,
     /// The epoch before the current one, where the producer that has it may ask for the current one again.
-    pub(super) last_epochs: BTreeMap<Str, i16>,
+    pub(super) last_epochs: SortedMap<Str, i16>,
     /// Transactions whose outcome is decided and committed, and not in all their partitions yet.
-    pub(crate) endings: BTreeMap<Str, Ending>,
+    pub(crate) endings: SortedMap<Str, Ending>,
 }
 
 impl Soft {
@@ -73,7 +73,7 @@ pub(super) type Decided = Decision<Record, TransactionAnswer>;
 
 impl TransactionShard {
     pub(crate) fn new(shard: i32) -> Self {
-        Self { shard, transactions: BTreeMap::new() }
+        Self { shard, transactions: SortedMap::new() }
     }
 
     /// The transaction that a producer speaks of.

@@ -1,11 +1,11 @@
 //! What is known of one transactional id, and how it goes from one state to the next.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use crate::sorted::{SortedMap, SortedSet};
 
 use klamm_wire::Str;
 
 /// Partitions, by topic.
-pub(crate) type Partitions = BTreeMap<Str, BTreeSet<i32>>;
+pub(crate) type Partitions = SortedMap<Str, SortedSet<i32>>;
 
 /// The last epoch a producer is given; the one behind it only ever ends a transaction.
 pub(super) const EPOCH_MAX: i16 = i16::MAX - 1;
@@ -215,7 +215,7 @@ impl Transaction {
 
     /// Whether all of these are part of the transaction.
     pub(super) fn holds(&self, partitions: &Partitions) -> bool {
-        let holds = |(topic, indexes): (&Str, &BTreeSet<i32>)| {
+        let holds = |(topic, indexes): (&Str, &SortedSet<i32>)| {
             self.partitions.get(topic).is_some_and(|known| indexes.is_subset(known))
         };
         partitions.iter().all(holds)

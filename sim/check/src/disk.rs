@@ -4,10 +4,9 @@
 //! loses nothing of what it has written, and a machine without power loses everything that was not synced. What lies
 //! between is left to the simulator.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use klamm_core::disk::{DirEntry, DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Path, StepDone};
+use klamm_core::sorted::{SortedMap, SortedSet};
 
 type FileId = u32;
 
@@ -26,9 +25,9 @@ struct File {
 /// The files of one machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Disk {
-    files: BTreeMap<FileId, File>,
-    names: BTreeMap<Path, Entry>,
-    synced_names: BTreeMap<Path, Entry>,
+    files: SortedMap<FileId, File>,
+    names: SortedMap<Path, Entry>,
+    synced_names: SortedMap<Path, Entry>,
 }
 
 impl Disk {
@@ -161,7 +160,7 @@ impl Disk {
 
     fn forget_nameless(&mut self) {
         let names = self.names.values().chain(self.synced_names.values());
-        let named: BTreeSet<FileId> = names
+        let named: SortedSet<FileId> = names
             .filter_map(|entry| match entry {
                 Entry::File(id) => Some(*id),
                 Entry::Dir => None,

@@ -1,8 +1,7 @@
 //! Members of a group of the consumer protocol (KIP-848), as far as partitions and epochs go.
 
-use std::collections::BTreeSet;
-
 use klamm_core::edge::PeerRequest;
+use klamm_core::sorted::SortedSet;
 use klamm_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use klamm_wire::messages::{ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, Response};
 use klamm_wire::{ErrorCode, Str, Uuid};
@@ -19,14 +18,14 @@ pub(crate) struct Member {
     id: Str,
     epoch: i32,
     topic_id: Uuid,
-    pub(crate) owned: BTreeSet<i32>,
+    pub(crate) owned: SortedSet<i32>,
     /// Whether it waits for an answer.
     pub(crate) is_waiting: bool,
 }
 
 impl Member {
     pub(crate) fn new(id: &str) -> Self {
-        Self { id: id.into(), epoch: JOINS, topic_id: Uuid::ZERO, owned: BTreeSet::new(), is_waiting: false }
+        Self { id: id.into(), epoch: JOINS, topic_id: Uuid::ZERO, owned: SortedSet::new(), is_waiting: false }
     }
 
     pub(crate) fn has_joined(&self) -> bool {

@@ -2,9 +2,8 @@
 //!
 //! A node is believed in what it observes, and its disk in what a log holds.
 
-use std::collections::BTreeMap;
-
 use klamm_core::event::Event;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{LeaderEpoch, Offset, TopicPartition};
 use klamm_sim::checkers::Check;
 
@@ -71,7 +70,7 @@ pub(crate) struct Truth {
     /// Its directory.
     pub(crate) log: &'static str,
     /// By epoch: the machine, and in which of its lives.
-    pub(crate) leaders: BTreeMap<LeaderEpoch, (u8, u8)>,
+    pub(crate) leaders: SortedMap<LeaderEpoch, (u8, u8)>,
     /// What somebody has called committed.
     pub(crate) committed: Vec<Entry>,
     /// Whether a log was ever cut.
@@ -84,7 +83,7 @@ pub(crate) struct Truth {
 impl Truth {
     /// Of a log of which nothing is known yet.
     pub(crate) fn of(log: &'static str) -> Self {
-        let (leaders, committed) = (BTreeMap::new(), Vec::new());
+        let (leaders, committed) = (SortedMap::new(), Vec::new());
         Self { log, leaders, committed, has_cut: false, has_timed_out: false, broken: None }
     }
 

@@ -1,6 +1,5 @@
 //! The state of a model: machines, what is under way between them, and what has happened.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -9,6 +8,7 @@ use klamm_core::config::{Config, Listener, Roles, Voter};
 use klamm_core::edge::{Address, ListenerKind, Purpose};
 use klamm_core::event::Event;
 use klamm_core::flaw::Flaw;
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::TopicIdPartition;
 use klamm_wire::{Str, Uuid};
 
@@ -100,9 +100,9 @@ pub(crate) enum Mishap {
 #[derive(Clone)]
 pub struct World {
     pub(crate) machines: Vec<Arc<Machine>>,
-    pub(crate) links: BTreeMap<LinkId, Link>,
+    pub(crate) links: SortedMap<LinkId, Link>,
     /// Connections that are gone, and for which a node still has an answer: nothing else is called like that.
-    pub(crate) owed: BTreeSet<LinkId>,
+    pub(crate) owed: SortedSet<LinkId>,
     pub(crate) truth: Truth,
     pub(crate) budget: Budget,
     /// A client that writes, if there is one.
@@ -133,8 +133,8 @@ impl World {
         let machines: Vec<_> = configs.into_iter().map(|config| Arc::new(Machine::new(config))).collect();
         let mut world = Self {
             machines,
-            links: BTreeMap::new(),
-            owed: BTreeSet::new(),
+            links: SortedMap::new(),
+            owed: SortedSet::new(),
             truth: Truth::of(METADATA_LOG),
             budget: Budget::default(),
             writer: None,

@@ -3,11 +3,10 @@
 //! Rules are read here in the plainest way there is: all of them, one after another. An answer is only judged if no rule has
 //! changed anywhere between the request and the answer, so that it does not matter when the node has looked.
 
-use std::collections::BTreeMap;
-
 use klamm_core::edge::{ConnId, Reply, Request};
 use klamm_core::node::Node;
 use klamm_core::security::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use klamm_core::sorted::SortedMap;
 use klamm_wire::messages::{self, Response};
 use klamm_wire::{ErrorCode, Str};
 
@@ -28,8 +27,8 @@ pub(crate) type Views = Vec<(u32, u64, bool)>;
 /// Requests of tenants that are not answered yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tenants {
-    users: BTreeMap<ConnId, Str>,
-    asked: BTreeMap<(ConnId, i32), (Question, Views)>,
+    users: SortedMap<ConnId, Str>,
+    asked: SortedMap<(ConnId, i32), (Question, Views)>,
 }
 
 impl Tenants {

@@ -5,8 +5,7 @@
 //! - what a member commits that has lost the partition is refused;
 //! - the epochs of a group that has committed offsets do not begin anew.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
 use super::Check;
@@ -20,11 +19,11 @@ pub struct ConsumerFacts {
     /// The newest member epoch that anybody was told, and when.
     newest: (i32, Time),
     /// Whose a partition is in an epoch: the instance of a static member, the member id of another one.
-    owners: BTreeMap<(i32, PartitionId), Str>,
+    owners: SortedMap<(i32, PartitionId), Str>,
     /// Who was told of a partition in the newest epoch, and when.
-    told: BTreeMap<PartitionId, (Membership, Time)>,
+    told: SortedMap<PartitionId, (Membership, Time)>,
     /// Who believes that a partition is its own.
-    holders: BTreeMap<PartitionId, Holder>,
+    holders: SortedMap<PartitionId, Holder>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,8 @@
 //! lead first, or another one has to copy it. So at the end every copy is read from its disk, and held against the same
 //! promises as the leader's.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use klamm_core::sorted::SortedMap;
 
 use super::{Check, Violation, retention};
 use crate::clients::auditor::AuditedLog;
@@ -61,7 +60,7 @@ fn read(ledger: &Ledger, copy: &Copy<'_>, batches: &[ReadBatch]) -> AuditedLog {
 /// The first record of a transaction whose end is gone: whoever goes through this log takes the transaction for open, or for a
 /// part of the next one of its producer.
 fn unended(batches: &[ReadBatch]) -> Option<(i64, String)> {
-    let mut open: BTreeMap<i64, (i16, i64)> = BTreeMap::new();
+    let mut open: SortedMap<i64, (i16, i64)> = SortedMap::new();
     for batch in batches.iter().filter(|batch| !batch.records.is_empty()) {
         let producer = batch.producer;
         if batch.is_control() {

@@ -1,6 +1,6 @@
 //! DUP: no record of an idempotent producer is in the log twice, or was there before at another place.
 
-use std::collections::BTreeMap;
+use klamm_core::sorted::SortedMap;
 
 use super::{Check, Violation};
 use crate::clients::auditor::Audit;
@@ -9,7 +9,7 @@ use crate::ledger::Ledger;
 /// Looks for repetitions in every partition.
 pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     for (partition, log) in &audit.logs {
-        let mut first = BTreeMap::new();
+        let mut first = SortedMap::new();
         for (offset, id) in &log.records {
             if !ledger.producers[id.producer as usize].idempotent {
                 continue;

@@ -3,10 +3,9 @@
 //! Each partition is told by one node, its leader; each group by one, its coordinator. So whoever adds up what all nodes tell, as
 //! Prometheus does, has the truth.
 
-use std::collections::BTreeMap;
-
 use klamm_core::figures::{GroupKind, LeaderFigures, PartitionFigures, lag};
 use klamm_core::image::MetadataImage;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{TopicIdPartition, TopicPartition};
 
 use super::{Check, Violation};
@@ -24,8 +23,8 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
     let Some(newest) = nodes().map(|(_, node)| node.image()).max_by_key(|image| image.offset) else {
         return Ok(());
     };
-    let mut told: BTreeMap<TopicIdPartition, Vec<(NodeId, PartitionFigures, LeaderFigures)>> =
-        BTreeMap::new();
+    let mut told: SortedMap<TopicIdPartition, Vec<(NodeId, PartitionFigures, LeaderFigures)>> =
+        SortedMap::new();
     // Who has not heard of an election is not to be blamed for what it tells.
     for (id, node) in nodes().filter(|(_, node)| node.image().offset == newest.offset) {
         let mut after = None;
@@ -101,7 +100,7 @@ fn state_of<'a>(
 fn check_groups(
     world: &World,
     audit: &Audit,
-    told: &BTreeMap<TopicIdPartition, Vec<(NodeId, PartitionFigures, LeaderFigures)>>,
+    told: &SortedMap<TopicIdPartition, Vec<(NodeId, PartitionFigures, LeaderFigures)>>,
 ) -> Result<(), Violation> {
     for machine in &world.machines {
         let Some(process) = &machine.process else { continue };

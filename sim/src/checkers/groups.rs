@@ -1,7 +1,6 @@
 //! GRP: in a generation a partition has one owner, and what a fenced member commits does not count.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
 use super::Check;
@@ -14,9 +13,9 @@ pub struct GroupFacts {
     /// The newest generation that a member was given an assignment of.
     newest: i32,
     /// Who owns a partition in a generation: the instance of a static member, the member id of another one.
-    owners: BTreeMap<(i32, PartitionId), Str>,
+    owners: SortedMap<(i32, PartitionId), Str>,
     /// The member id that an instance was given its assignment under, in the newest generation.
-    ids: BTreeMap<Str, (i32, Str)>,
+    ids: SortedMap<Str, (i32, Str)>,
 }
 
 impl GroupFacts {

@@ -1,8 +1,7 @@
 //! MON: within one life of a node, log starts do not go back, and within an epoch high watermarks do not.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use klamm_core::event::Event;
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::{Offset, TopicPartition};
 
 use super::Check;
@@ -12,12 +11,12 @@ use crate::ledger::Ledger;
 /// What one life of a node has told about its marks.
 #[derive(Clone, Debug, Default)]
 pub struct Marks {
-    high_watermarks: BTreeMap<TopicPartition, Offset>,
-    log_starts: BTreeMap<TopicPartition, Offset>,
+    high_watermarks: SortedMap<TopicPartition, Offset>,
+    log_starts: SortedMap<TopicPartition, Offset>,
     /// Replicas that have lost synced records, and say so.
-    damaged: BTreeSet<TopicPartition>,
+    damaged: SortedSet<TopicPartition>,
     /// Where logs ended that were loaded, of those not heard of since.
-    loaded: BTreeMap<TopicPartition, Offset>,
+    loaded: SortedMap<TopicPartition, Offset>,
 }
 
 impl Marks {

@@ -1,6 +1,6 @@
 //! ORD: records of one producer in one partition stand in the order they were sent.
 
-use std::collections::BTreeMap;
+use klamm_core::sorted::SortedMap;
 
 use super::{Check, Violation};
 use crate::clients::auditor::Audit;
@@ -13,7 +13,7 @@ use crate::ledger::{Ledger, Level};
 pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     check_promises(ledger, audit, found);
     for (partition, log) in &audit.logs {
-        let mut last: BTreeMap<u32, (u32, i64)> = BTreeMap::new();
+        let mut last: SortedMap<u32, (u32, i64)> = SortedMap::new();
         let lost_from = ledger.partitions[*partition].lost_from().unwrap_or(i64::MAX);
         let mut offset_before = log.start - 1;
         for (offset, id) in &log.records {
@@ -44,7 +44,7 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
 /// that all in sync have promised it ascend, up to the first legal loss, however often it had to ask.
 fn check_promises(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     for facts in &ledger.partitions {
-        let mut last: BTreeMap<u32, (u32, i64)> = BTreeMap::new();
+        let mut last: SortedMap<u32, (u32, i64)> = SortedMap::new();
         let lost_from = facts.lost_from().unwrap_or(i64::MAX);
         for (offset, promise) in facts.acknowledged.range(..lost_from) {
             let id = promise.id;

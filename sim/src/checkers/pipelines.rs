@@ -3,8 +3,7 @@
 //! Workers write for each record that they read where it stands and what it is. Whoever reads the output finds every
 //! record that was promised in the input, and none twice, whatever has happened to workers, coordinators and brokers.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
 use super::Check;
@@ -15,7 +14,7 @@ use crate::ledger::{Ledger, PartitionId};
 
 /// Records that a group has processed, by place in the input, with how often that shows. Where records were legally lost, others
 /// may have stood before.
-pub(crate) type Processed = BTreeMap<(PartitionId, i64), Vec<(RecordId, u32)>>;
+pub(crate) type Processed = SortedMap<(PartitionId, i64), Vec<(RecordId, u32)>>;
 
 /// A group that processes records exactly once.
 #[derive(Clone, Copy, Debug)]

@@ -1,8 +1,9 @@
 //! REPLY: every request is answered once, in the order of its connection, and nothing else is.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use klamm_core::edge::{ConnId, Reply};
+use klamm_core::sorted::SortedMap;
 
 use super::Check;
 use crate::clock::Time;
@@ -11,7 +12,7 @@ use crate::ledger::Ledger;
 /// Requests given to one life of a node and not answered yet.
 #[derive(Clone, Debug, Default)]
 pub struct Outstanding {
-    connections: BTreeMap<ConnId, VecDeque<(i32, Time)>>,
+    connections: SortedMap<ConnId, VecDeque<(i32, Time)>>,
 }
 
 impl Outstanding {

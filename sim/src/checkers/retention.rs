@@ -4,7 +4,7 @@
 //! later one of its key, or there was a tombstone, and that is gone with all that came before it. So where a promised record is
 //! missing and has no successor, it was a tombstone, or was deleted by one, and nothing older of its key may be left.
 
-use std::collections::BTreeMap;
+use klamm_core::sorted::SortedMap;
 
 use super::{Check, Violation, record_id};
 use crate::clients::auditor::{Audit, AuditedLog};
@@ -29,7 +29,7 @@ pub(super) fn check_log(
     facts: &PartitionFacts,
     log: &AuditedLog,
 ) -> Option<(i64, String)> {
-    let mut offsets: BTreeMap<u32, Vec<i64>> = BTreeMap::new();
+    let mut offsets: SortedMap<u32, Vec<i64>> = SortedMap::new();
     for (offset, id) in &log.records {
         offsets.entry(id.kept_key()).or_default().push(*offset);
     }
@@ -60,7 +60,7 @@ pub(super) fn check_log(
 
 /// What may have come behind the records of a partition that is compacted, by key: everything that was sent there is looked
 /// at once, however many promises are asked about.
-pub(super) struct Successors(BTreeMap<u32, Successor>);
+pub(super) struct Successors(SortedMap<u32, Successor>);
 
 struct Successor {
     /// A record of the key was committed, and lost legally afterwards: compaction had taken those before it.
@@ -77,7 +77,7 @@ impl Successors {
     /// Those of one partition.
     pub(super) fn in_partition(ledger: &Ledger, partition: PartitionId) -> Self {
         let has_lost = ledger.has_lost(partition);
-        let mut keys = BTreeMap::new();
+        let mut keys = SortedMap::new();
         for (producer, facts) in ledger.producers.iter().enumerate() {
             let sent = facts.sent.iter().enumerate().filter(|(_, sent)| sent.partition == partition);
             for (number, sent) in sent {

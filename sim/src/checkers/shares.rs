@@ -1,8 +1,7 @@
 //! SHR: a record of a share group has one holder, is given so often and no more, and to nobody again once it is done; and
 //! none is passed over.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
 use super::Check;
@@ -45,10 +44,10 @@ struct Suspicion {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareFacts {
     /// Records that a member was told to be done, and when.
-    done: BTreeMap<i64, Time>,
+    done: SortedMap<i64, Time>,
     /// How often a record was given to a member that heard of it.
-    given: BTreeMap<i64, i16>,
-    holders: BTreeMap<i64, Holder>,
+    given: SortedMap<i64, i16>,
+    holders: SortedMap<i64, Holder>,
     suspicions: Vec<Suspicion>,
     /// Answers with records that nobody has heard.
     lost_answers: u32,

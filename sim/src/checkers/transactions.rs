@@ -6,7 +6,7 @@
 //! (KIP-890). A transaction that such a marker was seen to meet is counted and not failed; in the new protocol every
 //! transaction has an epoch of its own, and nothing is excused.
 
-use std::collections::BTreeMap;
+use klamm_core::sorted::SortedMap;
 
 use crate::checkers::Check;
 use crate::clock::Time;
@@ -110,7 +110,7 @@ pub(crate) fn check(
     now: Time,
     transactor: &Transactor<'_>,
     transactions: &[Transaction],
-    shown: &[BTreeMap<u32, u32>],
+    shown: &[SortedMap<u32, u32>],
 ) {
     if transactor.has_lost(ledger) {
         return;

@@ -11,8 +11,8 @@ mod observed;
 mod schema;
 
 use core::fmt::Write as _;
-use std::collections::BTreeMap;
 
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 use crate::clock::Time;
@@ -187,10 +187,10 @@ pub struct Chronicle {
     /// How many messages were sent.
     messages: i64,
     /// Messages under way, by number, with the API.
-    flights: BTreeMap<Key, (i64, &'static str)>,
+    flights: SortedMap<Key, (i64, &'static str)>,
     /// How much of the metadata log is told.
     metadata_end: Offset,
-    partitions: BTreeMap<TopicPartition, Known>,
+    partitions: SortedMap<TopicPartition, Known>,
 }
 
 impl Chronicle {

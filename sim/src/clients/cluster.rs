@@ -4,9 +4,10 @@
 //! Source for what an error code means to a client: Kafka's `Errors` with `InvalidMetadataException` and
 //! `RefreshRetriableException`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use klamm_core::edge::ListenerKind;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{BrokerId, LeaderEpoch};
 use klamm_wire::messages::metadata_request::MetadataRequestTopic;
 use klamm_wire::messages::metadata_response::MetadataResponsePartition;
@@ -88,8 +89,8 @@ pub(crate) struct Cluster<P> {
     /// Nodes that have to be connected; each has a session.
     needed: Vec<NodeId>,
     links: Link,
-    brokers: BTreeMap<BrokerId, NodeId>,
-    leaders: BTreeMap<PartitionId, Leader>,
+    brokers: SortedMap<BrokerId, NodeId>,
+    leaders: SortedMap<PartitionId, Leader>,
     coordinator: Option<Coordinator>,
     /// Whom it asks what any node can answer.
     contact: Option<NodeId>,
@@ -120,7 +121,7 @@ impl<P> Cluster<P> {
             sessions: Vec::new(),
             needed: Vec::new(),
             links: 0,
-            brokers: BTreeMap::new(),
+            brokers: SortedMap::new(),
             leaders: config.partitions.iter().map(|partition| (*partition, unknown)).collect(),
             coordinator: None,
             contact: None,
@@ -573,7 +574,7 @@ pub(super) fn node_of(host: &str, port: i32) -> Option<NodeId> {
 }
 
 /// Who leads, if the answer names somebody who is known.
-fn learned(data: &MetadataResponsePartition, brokers: &BTreeMap<BrokerId, NodeId>) -> Option<Leader> {
+fn learned(data: &MetadataResponsePartition, brokers: &SortedMap<BrokerId, NodeId>) -> Option<Leader> {
     let node = brokers.get(&data.leader_id).copied().filter(|_| data.error_code.is_none())?;
     Some(Leader { node: Some(node), epoch: data.leader_epoch })
 }

@@ -1,7 +1,8 @@
 //! Reading committed records only, by a second implementation of the rule, as consumers have it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use klamm_core::sorted::SortedSet;
 use klamm_wire::messages::fetch_response::PartitionData;
 
 /// Which batches of an answer show. Batches are asked about in their order.
@@ -10,7 +11,7 @@ pub struct Committed {
     /// First offset and producer of each aborted transaction that has not been reached, in this order.
     aborted: VecDeque<(i64, i64)>,
     /// Producers whose batches are of an aborted transaction.
-    hidden: BTreeSet<i64>,
+    hidden: SortedSet<i64>,
 }
 
 impl Committed {
@@ -19,7 +20,7 @@ impl Committed {
         let aborted = data.aborted_transactions.iter().flatten();
         let mut aborted: Vec<(i64, i64)> = aborted.map(|one| (one.first_offset, one.producer_id)).collect();
         aborted.sort_unstable();
-        Self { aborted: aborted.into(), hidden: BTreeSet::new() }
+        Self { aborted: aborted.into(), hidden: SortedSet::new() }
     }
 
     /// Whether the batch that ends before `end` shows.

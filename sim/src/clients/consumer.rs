@@ -12,8 +12,7 @@
 mod classic;
 mod streams;
 
-use std::collections::BTreeSet;
-
+use klamm_core::sorted::SortedSet;
 use klamm_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use klamm_wire::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetFetchResponse, Request, Response,
@@ -93,7 +92,7 @@ struct Heard {
     epoch: i32,
     interval_ms: i32,
     /// Everything that is the member's from now on; `None` if nothing has changed.
-    given: Option<BTreeSet<(Uuid, i32)>>,
+    given: Option<SortedSet<(Uuid, i32)>>,
 }
 
 impl From<&ConsumerGroupHeartbeatResponse> for Heard {
@@ -117,11 +116,11 @@ pub struct Consumer {
     /// How often it has begun anew, which makes its member ids different.
     lives: u64,
     /// What it owns, by the ids of topics.
-    owned: BTreeSet<(Uuid, i32)>,
+    owned: SortedSet<(Uuid, i32)>,
     /// When it was told so.
     told: Option<Moment>,
     /// What it was given last, if it has not given up the rest yet: when it will have.
-    giving_up: Option<(BTreeSet<(Uuid, i32)>, Time)>,
+    giving_up: Option<(SortedSet<(Uuid, i32)>, Time)>,
     /// While it gives partitions up: when the heartbeat was sent that was answered so first.
     asked_at: Option<Time>,
     speaks_classic: bool,
@@ -163,7 +162,7 @@ impl Consumer {
             cluster: Cluster::new(seed, start, &cluster).coordinated_by(group.clone()),
             me: Membership { group, generation: JOINS, member_id, instance },
             lives: 0,
-            owned: BTreeSet::new(),
+            owned: SortedSet::new(),
             told: None,
             giving_up: None,
             asked_at: None,
@@ -294,7 +293,7 @@ impl Consumer {
     }
 
     /// The partitions of the workload among these.
-    fn partitions(&self, ledger: &Ledger, some: &BTreeSet<(Uuid, i32)>) -> Vec<PartitionId> {
+    fn partitions(&self, ledger: &Ledger, some: &SortedSet<(Uuid, i32)>) -> Vec<PartitionId> {
         let is_in = |partition: &PartitionId| {
             let name = &ledger.partitions[*partition].name;
             let id = ledger.topics.get(&name.topic).and_then(|topic| topic.id);
@@ -496,7 +495,7 @@ impl Consumer {
         self.complete = consumers::is_complete(ledger, &self.me.group, &self.config.partitions);
     }
 
-    fn on_assigned(&mut self, now: Time, given: BTreeSet<(Uuid, i32)>, ledger: &mut Ledger) {
+    fn on_assigned(&mut self, now: Time, given: SortedSet<(Uuid, i32)>, ledger: &mut Ledger) {
         ledger.coverage.hit(Point::PartitionsAssigned);
         self.told = Some(consumers::moment(ledger, now));
         self.reads = true;

@@ -1,8 +1,7 @@
 //! An operator who decides where nobody may lead: partitions whose only copy was on a disk that has lost it (`klamm cluster elect
 //! --unclean`).
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicPartition;
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::elect_leaders_request::TopicPartitions;
@@ -37,7 +36,7 @@ impl Decider {
     }
 
     fn request(&self) -> ElectLeadersRequest {
-        let mut topics: BTreeMap<_, Vec<i32>> = BTreeMap::new();
+        let mut topics: SortedMap<_, Vec<i32>> = SortedMap::new();
         for partition in &self.undecided {
             topics.entry(partition.topic.clone()).or_default().push(partition.partition);
         }

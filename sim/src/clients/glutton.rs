@@ -6,9 +6,10 @@
 //! not. He asks each node first whether it knows his quota, and begins to count anew with each connection: a new one is served once,
 //! whatever was taken before.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use klamm_core::quota::{PRODUCED, WORKED};
+use klamm_core::sorted::SortedMap;
 use klamm_wire::ErrorCode;
 use klamm_wire::batch::{BatchBuilder, Codec};
 use klamm_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -77,7 +78,7 @@ pub struct Glutton {
     busy: bool,
     has_quota: bool,
     /// What he was let take lately, by the nodes that know his quota.
-    taken: BTreeMap<NodeId, VecDeque<Taken>>,
+    taken: SortedMap<NodeId, VecDeque<Taken>>,
     next_at: Time,
     ending: bool,
     random: Stream,
@@ -94,7 +95,7 @@ impl Glutton {
             config,
             busy: false,
             has_quota: false,
-            taken: BTreeMap::new(),
+            taken: SortedMap::new(),
             next_at: start,
             ending: false,
             random: Stream::numbered(seed, "glutton", number),

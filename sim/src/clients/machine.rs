@@ -1,12 +1,11 @@
 //! Drives a client machine of the core, the same that programs use, over simulated connections.
 
-use std::collections::BTreeMap;
-
 use klamm_core::client::{
     ClientEffect as Effect, ClientInput as Input, ClientMachine, ClusterConfig, NodeRef,
 };
 use klamm_core::edge::ListenerKind;
 use klamm_core::flaw::Flaw;
+use klamm_core::sorted::SortedMap;
 use klamm_core::time::{Now, Timestamp};
 use klamm_wire::frame::RequestHeader;
 
@@ -50,14 +49,14 @@ pub(crate) fn cluster_config(
 #[derive(Clone, Debug)]
 pub(crate) struct Driver<M> {
     machine: M,
-    links: BTreeMap<Link, NodeRef>,
+    links: SortedMap<Link, NodeRef>,
     /// Names of connections are never used twice, whatever machine they belong to.
     last_link: Link,
 }
 
 impl<M: ClientMachine> Driver<M> {
     pub(crate) fn new(machine: M) -> Self {
-        Self { machine, links: BTreeMap::new(), last_link: 0 }
+        Self { machine, links: SortedMap::new(), last_link: 0 }
     }
 
     /// As if the process had died and another one begun: connections end without a word.

@@ -1,7 +1,6 @@
 //! Asks a part of the cluster until it is one: brokers that are let in, leaders, no reassignment under way.
 
-use std::collections::BTreeSet;
-
+use klamm_core::sorted::SortedSet;
 use klamm_core::types::BrokerId;
 use klamm_wire::messages::list_partition_reassignments_response::OngoingPartitionReassignment;
 use klamm_wire::messages::{
@@ -43,7 +42,7 @@ pub struct Prober {
     stage: Stage,
     lists_reassignments: bool,
     /// Partitions that the core leads.
-    led: BTreeSet<(Str, i32)>,
+    led: SortedSet<(Str, i32)>,
     busy: bool,
     next_at: Time,
     missing: String,
@@ -59,7 +58,7 @@ impl Prober {
             cluster: Cluster::new(seed, start, &cluster),
             stage: Stage::Versions,
             lists_reassignments: false,
-            led: BTreeSet::new(),
+            led: SortedSet::new(),
             busy: false,
             next_at: start,
             missing: "an answer".to_owned(),

@@ -1,7 +1,6 @@
 //! A consumer by assignment: reads its partitions from their starts, in order, and reports what it sees.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::BrokerId;
 use klamm_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use klamm_wire::messages::fetch_response::{LeaderIdAndEpoch, PartitionData};
@@ -58,7 +57,7 @@ struct Position {
     partition: PartitionId,
     next: i64,
     /// The offset that the fetch sessions of nodes know.
-    told: BTreeMap<NodeId, i64>,
+    told: SortedMap<NodeId, i64>,
     /// The start of the log has to be asked for.
     lost: bool,
     /// The replica that the leader has named instead of itself, and until when it is believed.
@@ -94,7 +93,7 @@ impl Reader {
         let position = |partition: &PartitionId| Position {
             partition: *partition,
             next: 0,
-            told: BTreeMap::new(),
+            told: SortedMap::new(),
             lost: false,
             preferred: None,
         };

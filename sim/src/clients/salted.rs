@@ -1,16 +1,16 @@
 //! Passwords as they are salted: each takes milliseconds, and all runs have the same few.
 
 use core::cell::RefCell;
-use std::collections::BTreeMap;
 
 use klamm_core::security::sasl::{ITERATIONS_DEFAULT, SaltedPasswords, Scram};
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Secret;
 
 use super::guest::password_of;
 
 thread_local! {
-    static OF_CLIENTS: RefCell<BTreeMap<Scram, SaltedPasswords>> = const { RefCell::new(BTreeMap::new()) };
-    static OF_USERS: RefCell<BTreeMap<(Scram, u8), Secret>> = const { RefCell::new(BTreeMap::new()) };
+    static OF_CLIENTS: RefCell<SortedMap<Scram, SaltedPasswords>> = const { RefCell::new(SortedMap::new()) };
+    static OF_USERS: RefCell<SortedMap<(Scram, u8), Secret>> = const { RefCell::new(SortedMap::new()) };
 }
 
 /// Lets a client log in with what was salted before, in whatever run.

@@ -1,13 +1,12 @@
 //! A producer as programs use it: the client machine of the core, with batches, retries and epochs of its own. What it says
 //! of each record is held against the log like the word of any other producer: that it is written, or that it is not.
 
-use std::collections::BTreeMap;
-
 use klamm_core::Rng;
 use klamm_core::client::producer::{
     Acks, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId as Number,
 };
 use klamm_core::flaw::Flaw;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{LeaderEpoch, TopicPartition};
 use klamm_wire::messages::{ProduceResponse, Response};
 
@@ -55,7 +54,7 @@ pub struct SenderConfig {
 struct Told {
     stamp: Stamp,
     /// Leader epochs of what was acknowledged, as the world knows them.
-    epochs: BTreeMap<TopicPartition, LeaderEpoch>,
+    epochs: SortedMap<TopicPartition, LeaderEpoch>,
 }
 
 /// A sender of the workload.
@@ -161,7 +160,7 @@ fn epochs_in(
     answer: &ProduceResponse,
     stamp: &Stamp,
     ledger: &Ledger,
-) -> BTreeMap<TopicPartition, LeaderEpoch> {
+) -> SortedMap<TopicPartition, LeaderEpoch> {
     let places = answer.responses.iter().flat_map(|topic| {
         let named = !topic.name.is_empty();
         let known = ledger.topics.iter().find(|(_, facts)| facts.id == Some(topic.topic_id));

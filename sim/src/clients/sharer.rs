@@ -3,8 +3,7 @@
 //!
 //! Source: KIP-932.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::TopicPartition;
 use klamm_wire::messages::describe_share_group_offsets_request::{
     DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
@@ -51,7 +50,7 @@ enum Purpose {
     Heartbeat,
     Leave,
     /// What was decided with it, when it was sent, and what it asks for.
-    Fetch(Decided, Time, BTreeSet<PartitionId>),
+    Fetch(Decided, Time, SortedSet<PartitionId>),
     Acknowledge(Decided, Time),
     Describe,
 }
@@ -82,7 +81,7 @@ pub struct SharerConfig {
 struct Session {
     epoch: i32,
     /// What the session fetches.
-    partitions: BTreeSet<PartitionId>,
+    partitions: SortedSet<PartitionId>,
     busy: bool,
     next_at: Time,
     losses: u32,
@@ -107,9 +106,9 @@ pub struct Sharer {
     epoch: i32,
     set_up: bool,
     leaving: bool,
-    assigned: BTreeSet<(Uuid, i32)>,
-    sessions: BTreeMap<NodeId, Session>,
-    held: BTreeMap<(PartitionId, i64), Held>,
+    assigned: SortedSet<(Uuid, i32)>,
+    sessions: SortedMap<NodeId, Session>,
+    held: SortedMap<(PartitionId, i64), Held>,
     /// Its coordinator is asked something.
     busy: bool,
     heartbeat_at: Time,
@@ -135,9 +134,9 @@ impl Sharer {
             epoch: JOINS,
             set_up: !config.from_start,
             leaving: false,
-            assigned: BTreeSet::new(),
-            sessions: BTreeMap::new(),
-            held: BTreeMap::new(),
+            assigned: SortedSet::new(),
+            sessions: SortedMap::new(),
+            held: SortedMap::new(),
             busy: false,
             heartbeat_at: start,
             heartbeat_ms: 100,
@@ -155,7 +154,7 @@ impl Sharer {
         if self.epoch == JOINS {
             return;
         }
-        let mut wanted: BTreeMap<NodeId, BTreeSet<PartitionId>> = BTreeMap::new();
+        let mut wanted: SortedMap<NodeId, SortedSet<PartitionId>> = SortedMap::new();
         for partition in &self.config.partitions {
             let name = &ledger.partitions[*partition].name;
             let id = ledger.topics.get(&name.topic).and_then(|topic| topic.id);
@@ -166,7 +165,7 @@ impl Sharer {
             }
         }
         let known: Vec<NodeId> = self.sessions.keys().copied().chain(wanted.keys().copied()).collect();
-        for node in known.into_iter().collect::<BTreeSet<_>>() {
+        for node in known.into_iter().collect::<SortedSet<_>>() {
             let session = self.sessions.entry(node).or_default();
             if !session.busy && session.next_at <= now && self.cluster.is_up(node) {
                 self.fetch(now, node, wanted.remove(&node).unwrap_or_default(), ledger, fx);
@@ -227,7 +226,7 @@ impl Sharer {
         &mut self,
         now: Time,
         node: NodeId,
-        wanted: BTreeSet<PartitionId>,
+        wanted: SortedSet<PartitionId>,
         ledger: &mut Ledger,
         fx: &mut Vec<ClientEffect>,
     ) {
@@ -265,7 +264,7 @@ impl Sharer {
                 let batch = Decision { first_offset, last_offset, acknowledge_types };
                 (topic_id, partition_index, batch)
             });
-            let mut by_partition: BTreeMap<(Uuid, i32), Vec<Decision>> = BTreeMap::new();
+            let mut by_partition: SortedMap<(Uuid, i32), Vec<Decision>> = SortedMap::new();
             topics.for_each(|(topic, partition, batch)| {
                 by_partition.entry((topic, partition)).or_default().push(batch);
             });
@@ -283,7 +282,7 @@ impl Sharer {
             };
             return self.cluster.send(now, node, 2, request, Purpose::Acknowledge(decided, now), fx);
         }
-        let mut by_partition: BTreeMap<(Uuid, i32), Vec<AcknowledgementBatch>> = BTreeMap::new();
+        let mut by_partition: SortedMap<(Uuid, i32), Vec<AcknowledgementBatch>> = SortedMap::new();
         for partition in wanted.difference(&session.partitions) {
             by_partition.entry(id_of(*partition)).or_default();
         }
@@ -293,7 +292,7 @@ impl Sharer {
             by_partition.entry(id_of(*partition)).or_default().push(batch);
         }
         let decided_about = decided.iter().map(|(partition, ..)| *partition);
-        let known: BTreeSet<PartitionId> = session.partitions.iter().copied().chain(decided_about).collect();
+        let known: SortedSet<PartitionId> = session.partitions.iter().copied().chain(decided_about).collect();
         let gone = known.difference(&wanted).map(|partition| {
             let (topic_id, partition) = id_of(*partition);
             ForgottenTopic { topic_id, partitions: vec![partition] }
@@ -445,7 +444,7 @@ impl Sharer {
         &mut self,
         now: Time,
         decided: &Decided,
-        outcomes: &BTreeMap<(Uuid, i32), ErrorCode>,
+        outcomes: &SortedMap<(Uuid, i32), ErrorCode>,
         stamp: &Stamp,
         ledger: &mut Ledger,
     ) {
@@ -477,7 +476,7 @@ impl Sharer {
             return;
         }
         let line = self.line(node);
-        let mut outcomes = BTreeMap::new();
+        let mut outcomes = SortedMap::new();
         for (topic, data) in
             answer.responses.iter().flat_map(|it| it.partitions.iter().map(|data| (it.topic_id, data)))
         {
@@ -552,7 +551,7 @@ impl Sharer {
         // write: what is told stays behind until there is.
         let lost = self.config.partitions.iter().filter(|partition| ledger.has_lost_shares(**partition));
         let lost: Vec<&TopicPartition> = lost.map(|partition| &ledger.partitions[*partition].name).collect();
-        let mut at = BTreeMap::new();
+        let mut at = SortedMap::new();
         for topic in &group.topics {
             let known = topic.partitions.iter().filter(|data| data.error_code.is_none());
             for data in known {

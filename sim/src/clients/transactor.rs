@@ -10,8 +10,7 @@
 //! record is in doubt, it may abort first, as Kafka's does, and the record may arrive behind the end of its transaction.
 //! The newer one may send it again.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_wire::batch::{BatchBuilder, Batches, Codec, Record};
 use klamm_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use klamm_wire::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -55,7 +54,7 @@ enum Step {
     Begin,
     Add,
     /// To these partitions, by place.
-    Produce(BTreeSet<usize>),
+    Produce(SortedSet<usize>),
     /// At the last record, in the partition in this place.
     Look(usize),
     End(bool),
@@ -102,7 +101,7 @@ pub struct Transactor {
     /// Where what was acknowledged ends, as far as it is known.
     ends: Vec<i64>,
     /// Numbers of the transactions that show, with how often, by place of the partition.
-    shown: Vec<BTreeMap<u32, u32>>,
+    shown: Vec<SortedMap<u32, u32>>,
     /// Since when reading has come to a transaction that is open, and no further.
     held_since: Option<Time>,
     ending: bool,
@@ -136,7 +135,7 @@ impl Transactor {
             begins_anew: false,
             positions: vec![0; count],
             ends: vec![0; count],
-            shown: vec![BTreeMap::new(); count],
+            shown: vec![SortedMap::new(); count],
             held_since: None,
             ending: false,
             gives_up: false,
@@ -248,7 +247,7 @@ impl Transactor {
         u32::try_from(self.transactions.len() - 1).expect("few transactions")
     }
 
-    fn produce(&mut self, now: Time, left: &BTreeSet<usize>, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
+    fn produce(&mut self, now: Time, left: &SortedSet<usize>, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
         let Some(place) = left.first().copied() else {
             let place = self.random.below(2 * self.ends.len() as u64) as usize;
             // Where a record was acknowledged without its offset there is nothing to look at.

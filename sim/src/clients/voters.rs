@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use klamm_core::edge::Address;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{BrokerId, METADATA_TOPIC};
 use klamm_wire::messages::add_raft_voter_request::Listener;
 use klamm_wire::messages::describe_quorum_request::{PartitionData, TopicData};
@@ -67,7 +68,7 @@ pub struct VoterOperator {
     /// Requests without an answer.
     busy: usize,
     /// Who votes, as was told last and not acted upon.
-    voters: Option<BTreeMap<BrokerId, Uuid>>,
+    voters: Option<SortedMap<BrokerId, Uuid>>,
     next_at: Time,
     ending: bool,
     done: bool,
@@ -132,7 +133,7 @@ impl VoterOperator {
     }
 
     /// What to change next. First who cannot vote any more.
-    fn decide(&mut self, voters: &BTreeMap<BrokerId, Uuid>, ledger: &Ledger) -> Option<VoterChange> {
+    fn decide(&mut self, voters: &SortedMap<BrokerId, Uuid>, ledger: &Ledger) -> Option<VoterChange> {
         let add = |id: BrokerId| Some(VoterChange::Add((id, *ledger.voters.directories.get(&id)?)));
         let remove = |id: BrokerId| Some(VoterChange::Remove((id, *voters.get(&id)?)));
         let gone = voters.iter().find(|(id, directory)| !is_present(ledger, **id, **directory));
@@ -276,7 +277,7 @@ impl VoterOperator {
             self.next_at = now.after_ms(100);
             return self.cluster.change_contact();
         };
-        let voters: BTreeMap<BrokerId, Uuid> = partition
+        let voters: SortedMap<BrokerId, Uuid> = partition
             .current_voters
             .iter()
             .map(|voter| (voter.replica_id, voter.replica_directory_id))

@@ -4,9 +4,10 @@
 //! disk on its own. Between two syncs every sector may therefore show any of its versions since the first,
 //! and the length may be that of another moment: that is what [`File::lose_power`] draws from.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
+use klamm_core::sorted::{SortedMap, SortedSet};
 
 use crate::random::Stream;
 
@@ -78,9 +79,9 @@ pub(crate) struct File {
     pending: VecDeque<(u64, Change)>,
     sequence: u64,
     /// Sectors that the cache believes clean although the disk never got them: a sync of them failed.
-    stale: BTreeSet<usize>,
+    stale: SortedSet<usize>,
     /// Sectors that cannot be read until they are written again.
-    bad: BTreeSet<usize>,
+    bad: SortedSet<usize>,
     /// Damage at rest may differ from what the cache shows.
     damaged: bool,
 }
@@ -405,7 +406,7 @@ fn scattered(
     random: &mut Stream,
     choose: impl Fn(&mut Stream, usize) -> usize,
 ) -> Vec<u8> {
-    let mut touched: BTreeMap<usize, Vec<&Change>> = BTreeMap::new();
+    let mut touched: SortedMap<usize, Vec<&Change>> = SortedMap::new();
     let mut longest = base.len();
     for change in changes {
         let sectors = match change {
@@ -524,7 +525,7 @@ mod tests {
 
     #[test]
     fn an_unsynced_truncation_may_be_undone() {
-        let lengths: BTreeSet<usize> = (0..100)
+        let lengths: SortedSet<usize> = (0..100)
             .map(|seed| {
                 let mut file = File::default();
                 file.write(0, filled(1, 1000));
@@ -534,7 +535,7 @@ mod tests {
                 file.len()
             })
             .collect();
-        assert_eq!(lengths, BTreeSet::from([10, 1000]));
+        assert_eq!(lengths, SortedSet::from([10, 1000]));
     }
 
     /// The failed sync of fsyncgate: the cache shows the data, a second sync says yes, the power goes, the

@@ -12,10 +12,11 @@ mod tree;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use klamm_core::disk::{DirIndex, DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Lane, StepDone};
+use klamm_core::sorted::SortedMap;
 
 pub use fault::{DiskCounters, DiskFaults, Latency, Span};
 pub use file::SECTOR;
@@ -65,7 +66,7 @@ struct LaneState {
 #[derive(Clone, Debug)]
 pub struct Disk {
     tree: Tree,
-    lanes: BTreeMap<Lane, LaneState>,
+    lanes: SortedMap<Lane, LaneState>,
     running: Vec<Option<Running>>,
     free: Vec<u32>,
     life: u32,
@@ -86,7 +87,7 @@ impl Disk {
     pub fn new(seed: u64, node: u64, dirs: DirIndex, latency: Latency) -> Self {
         Self {
             tree: Tree::new(dirs),
-            lanes: BTreeMap::new(),
+            lanes: SortedMap::new(),
             running: Vec::new(),
             free: Vec::new(),
             life: 0,

@@ -5,9 +5,8 @@
 //! loss keeps any part of it in which each name has lived through a prefix of its changes. A rename is one
 //! step, but for one thing: a file's old name may outlive the power loss together with the new one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use klamm_core::disk::{DirEntry, DirIndex, DiskErrorKind, Path};
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_wire::Str;
 
 use super::file::{File, Loss};
@@ -24,8 +23,8 @@ enum Inode {
 
 #[derive(Clone, Debug, Default)]
 struct Directory {
-    cached: BTreeMap<Str, InodeId>,
-    durable: BTreeMap<Str, InodeId>,
+    cached: SortedMap<Str, InodeId>,
+    durable: SortedMap<Str, InodeId>,
 }
 
 /// One entry's place: the directory and the name in it.
@@ -79,7 +78,7 @@ pub(crate) struct TreeLoss {
 pub(crate) struct Tree {
     inodes: Vec<Option<Inode>>,
     free: Vec<InodeId>,
-    roots: BTreeMap<DirIndex, InodeId>,
+    roots: SortedMap<DirIndex, InodeId>,
     changes: Vec<(u64, NameChange)>,
     sequence: u64,
 }
@@ -284,7 +283,7 @@ impl Tree {
 
     /// Makes the changes of names in `dir` before `mark` durable, with those elsewhere they build upon.
     pub(crate) fn sync_dir(&mut self, dir: InodeId, mark: u64) {
-        let mut needed: BTreeSet<Place> = BTreeSet::new();
+        let mut needed: SortedSet<Place> = SortedSet::new();
         let mut chosen = vec![false; self.changes.len()];
         for (index, (sequence, change)) in self.changes.iter().enumerate().rev() {
             if *sequence < mark && change.touches(|place| place.0 == dir || needed.contains(place)) {
@@ -396,7 +395,7 @@ impl Tree {
         let survives_ppm = *random.pick(&[0, 300_000, 700_000, 1_000_000]);
         let as_prefix = random.chance(400_000);
         let prefix = random.index(changes.len() + 1);
-        let mut undone: BTreeSet<Place> = BTreeSet::new();
+        let mut undone: SortedSet<Place> = SortedSet::new();
         let mut count = 0;
         for (index, (_, change)) in changes.into_iter().enumerate() {
             let kept = if as_prefix { index < prefix } else { random.chance(survives_ppm) };
@@ -417,7 +416,7 @@ impl Tree {
 
     /// Forgets what no name leads to any more and nobody holds open.
     pub(crate) fn sweep(&mut self, held: &[InodeId]) {
-        let mut reached: BTreeSet<InodeId> = BTreeSet::new();
+        let mut reached: SortedSet<InodeId> = SortedSet::new();
         let mut open: Vec<InodeId> = self.roots.values().chain(held).copied().collect();
         loop {
             while let Some(id) = open.pop() {

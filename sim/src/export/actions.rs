@@ -4,8 +4,9 @@
 //! `KafkaReplication`. The metadata quorum: `kraft_kip_853` of <https://github.com/Vanlightly/kafka-tlaplus>. Where an action moves one record,
 //! there is a line for each record, though a broker moves many at once.
 
+use klamm_core::sorted::SortedMap;
+
 use core::fmt::Write as _;
-use std::collections::BTreeMap;
 
 use super::About;
 use crate::chronicle::{Chronicle, Entry, name_of};
@@ -36,8 +37,8 @@ struct Partition<'a> {
 #[derive(Default)]
 struct Actions<'a> {
     text: String,
-    replicas: BTreeMap<(Host, &'a str), Replica>,
-    partitions: BTreeMap<&'a str, Partition<'a>>,
+    replicas: SortedMap<(Host, &'a str), Replica>,
+    partitions: SortedMap<&'a str, Partition<'a>>,
 }
 
 pub(super) fn write(chronicle: &Chronicle, _: &About<'_>) -> String {

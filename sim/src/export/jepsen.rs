@@ -4,8 +4,7 @@
 //! partition that a client reads has one. What the contract lets go, and what was never read back, ends with `info`: nobody may demand it.
 //! What was read before it was legally lost is left out, and so are partitions that are compacted: a history has no words for either.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_jepsen::history::{Function, Kind, Op, Record, write_edn, write_json};
 
 use super::About;
@@ -23,19 +22,19 @@ pub(super) fn write(chronicle: &Chronicle, about: &About<'_>) -> String {
 /// What has to be known of the end before the beginning is written.
 struct Known<'a> {
     /// Records that may be gone.
-    excused: BTreeSet<&'a str>,
+    excused: SortedSet<&'a str>,
     /// Those of them that were not removed but lost: others may stand in their places now.
-    lost: BTreeSet<&'a str>,
+    lost: SortedSet<&'a str>,
     /// Where somebody has read a lost record, and need not read again: partition and offset.
-    read_and_lost: BTreeSet<(&'a str, i64)>,
+    read_and_lost: SortedSet<(&'a str, i64)>,
     /// Partitions whose transactions may be gone.
-    partitions: BTreeSet<&'a str>,
+    partitions: SortedSet<&'a str>,
     /// Records that stand in several places because their producer, which is not idempotent, has sent them again: the first place.
-    repeated: BTreeMap<&'a str, i64>,
+    repeated: SortedMap<&'a str, i64>,
     /// Everything was read at the end.
     is_read_back: bool,
     /// Behind the last record that anybody has read, by partition.
-    read_to: BTreeMap<&'a str, i64>,
+    read_to: SortedMap<&'a str, i64>,
 }
 
 impl<'a> Known<'a> {
@@ -44,12 +43,12 @@ impl<'a> Known<'a> {
         let named =
             |event, field| entries().filter(move |it| it.event == event).map(move |it| it.text(field));
         let plain = entries().filter(|it| it.event == "record-sent" && !it.is("is_idempotent"));
-        let plain: BTreeSet<&str> = plain.map(|it| it.text("record")).collect();
+        let plain: SortedSet<&str> = plain.map(|it| it.text("record")).collect();
         let lost = entries().filter(|it| it.event == "record-excused" && it.text("why") == "lost");
-        let lost: BTreeSet<&str> = lost.map(|it| it.text("record")).collect();
-        let mut read_and_lost = BTreeSet::new();
-        let (mut places, mut repeated) = (BTreeMap::new(), BTreeMap::new());
-        let mut read_to: BTreeMap<&str, i64> = BTreeMap::new();
+        let lost: SortedSet<&str> = lost.map(|it| it.text("record")).collect();
+        let mut read_and_lost = SortedSet::new();
+        let (mut places, mut repeated) = (SortedMap::new(), SortedMap::new());
+        let mut read_to: SortedMap<&str, i64> = SortedMap::new();
         for read in entries().filter(|it| it.event == "record-read") {
             let (record, offset) = (read.text("record"), read.number("offset").unwrap_or(0));
             let first: &mut i64 = places.entry(record).or_insert(offset);
@@ -114,10 +113,10 @@ struct History<'a> {
     ops: Vec<Op>,
     processes: i64,
     /// Processes of a client that have ended what they did.
-    free: BTreeMap<Host, Vec<i64>>,
+    free: SortedMap<Host, Vec<i64>>,
     /// Records and transactions that are being sent.
-    open: BTreeMap<&'a str, Sending<'a>>,
-    places: BTreeMap<(Host, &'a str), Place>,
+    open: SortedMap<&'a str, Sending<'a>>,
+    places: SortedMap<(Host, &'a str), Place>,
 }
 
 /// The history of a run.

@@ -6,8 +6,9 @@
 //!
 //! Source: <https://github.com/google/perfetto>, `src/trace_processor/importers/json/json_trace_parser_impl.cc`.
 
+use klamm_core::sorted::SortedMap;
+
 use core::fmt::Write as _;
-use std::collections::BTreeMap;
 
 use super::About;
 use crate::chronicle::{Chronicle, Entry, name_of};
@@ -92,11 +93,11 @@ struct Request<'a> {
 struct TimeLine<'a> {
     events: Events,
     /// What a process does, and since when.
-    lives: BTreeMap<usize, (&'static str, Time)>,
-    requests: BTreeMap<i64, Request<'a>>,
+    lives: SortedMap<usize, (&'static str, Time)>,
+    requests: SortedMap<i64, Request<'a>>,
     /// The request that a message answers.
-    answers: BTreeMap<i64, i64>,
-    disks: BTreeMap<(usize, String), Vec<Time>>,
+    answers: SortedMap<i64, i64>,
+    disks: SortedMap<(usize, String), Vec<Time>>,
 }
 
 pub(super) fn write(chronicle: &Chronicle, about: &About<'_>) -> String {

@@ -5,8 +5,9 @@
 //!
 //! Source: <https://github.com/DistributedClocks/shiviz>, `js/model/parser.js` and `modelGraph.js`.
 
+use klamm_core::sorted::SortedMap;
+
 use core::fmt::Write as _;
-use std::collections::BTreeMap;
 
 use super::About;
 use crate::chronicle::{Chronicle, Entry, name_of};
@@ -22,12 +23,12 @@ const CHATTER: &[&str] =
 const DETAILS: &[&str] =
     &["access-rules", "logged-in", "segment-rolled", "high-watermark", "partition-changed"];
 
-type Clock = BTreeMap<String, u64>;
+type Clock = SortedMap<String, u64>;
 
 pub(super) fn write(chronicle: &Chronicle, _: &About<'_>) -> String {
     let mut text = HEAD.to_owned();
-    let mut clocks: BTreeMap<String, Clock> = BTreeMap::new();
-    let mut sent: BTreeMap<i64, Clock> = BTreeMap::new();
+    let mut clocks: SortedMap<String, Clock> = SortedMap::new();
+    let mut sent: SortedMap<i64, Clock> = SortedMap::new();
     for entry in &chronicle.entries {
         let message = entry.number("message");
         let Some(words) = words(entry) else { continue };

@@ -6,8 +6,9 @@
 mod samples;
 pub(crate) mod words;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_wire::ApiKey;
 
@@ -114,7 +115,7 @@ pub struct Film {
     pub violations: Vec<Violation>,
     /// The partition and the offset that it is about, as far as can be told.
     pub focus: Option<(TopicPartition, Option<Offset>)>,
-    flights: BTreeMap<Key, Flight>,
+    flights: SortedMap<Key, Flight>,
     clock: samples::Shutter,
 }
 

@@ -3,8 +3,7 @@
 //! An offset expires when its group was empty for as long as the retention says, and is that old itself. Clocks of such runs are
 //! right, so that a check can tell.
 
-use std::collections::BTreeMap;
-
+use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
 use super::{Ledger, PartitionId};
@@ -16,7 +15,7 @@ pub struct Expiry {
     /// How many milliseconds offsets stay at least; `None` if that is longer than any run.
     pub(crate) offsets_ms: Option<u64>,
     /// When a classic group was known last to have a member.
-    occupied: BTreeMap<Str, Time>,
+    occupied: SortedMap<Str, Time>,
     /// The present.
     pub(crate) now: Time,
 }

@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use klamm_core::config::FlushPolicy;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{BrokerId, LeaderEpoch, TopicPartition};
 use klamm_wire::messages::metadata_response::MetadataResponsePartition;
 use klamm_wire::{Str, Uuid};
@@ -114,7 +115,7 @@ pub struct PartitionFacts {
     /// Records given to consumers by offset.
     pub seen: Promises,
     /// Who leads in which epoch, as clients were told by anybody.
-    told_leaders: BTreeMap<LeaderEpoch, BrokerId>,
+    told_leaders: SortedMap<LeaderEpoch, BrokerId>,
     /// The epochs of the newest leader's log.
     timeline: Timeline,
     /// Who has begun to lead it, in order.
@@ -216,7 +217,7 @@ pub struct Ledger {
     /// Partitions of the workload.
     pub partitions: Vec<PartitionFacts>,
     /// Partitions of the workload by name.
-    names: BTreeMap<TopicPartition, PartitionId>,
+    names: SortedMap<TopicPartition, PartitionId>,
     /// All producers.
     pub producers: Vec<ProducerFacts>,
     /// Committed offsets by group and partition.
@@ -312,7 +313,7 @@ impl Ledger {
             start_seen: 0,
             acknowledged: Promises::new(),
             seen: Promises::new(),
-            told_leaders: BTreeMap::new(),
+            told_leaders: SortedMap::new(),
             timeline: Timeline::default(),
             elections: Vec::new(),
             carried: 0,

@@ -1,8 +1,9 @@
 //! What operators know of the voters of the metadata quorum: which disks they have put in, what they have asked for, and
 //! who voted when.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use klamm_core::sorted::SortedSet;
 use klamm_core::types::BrokerId;
 use klamm_wire::Uuid;
 
@@ -22,7 +23,7 @@ pub enum VoterChange {
 
 impl VoterChange {
     /// Whether these voters are as it wants them.
-    fn holds(self, voters: &BTreeSet<Voter>) -> bool {
+    fn holds(self, voters: &SortedSet<Voter>) -> bool {
         match self {
             Self::Add(voter) => voters.contains(&voter),
             Self::Remove(voter) => !voters.contains(&voter),
@@ -41,7 +42,7 @@ pub struct VoterFacts {
     /// When a change was asked for that is not answered.
     doubts: Vec<(Time, VoterChange)>,
     /// Who voted from when on, as far as was committed.
-    history: Vec<(Time, BTreeSet<Voter>)>,
+    history: Vec<(Time, SortedSet<Voter>)>,
     changes: usize,
 }
 
@@ -62,7 +63,7 @@ impl VoterFacts {
     }
 
     /// These vote from now on, after so many changes. Returns whether that is news.
-    pub(crate) fn committed(&mut self, now: Time, voters: BTreeSet<Voter>, changes: usize) -> bool {
+    pub(crate) fn committed(&mut self, now: Time, voters: SortedSet<Voter>, changes: usize) -> bool {
         let is_news = changes > self.changes || self.history.is_empty();
         if is_news {
             self.changes = changes;

@@ -3,9 +3,8 @@
 //! A trouble names directed pairs of hosts and, if it wants, the kind of listener a connection goes to: a broker
 //! may be cut from the controllers and not from other brokers, although both run on one machine.
 
-use std::collections::BTreeSet;
-
 use klamm_core::edge::ListenerKind;
+use klamm_core::sorted::SortedSet;
 
 use super::pipe::Condition;
 use super::{ClientId, Connection, Direction, NodeId};
@@ -23,7 +22,7 @@ pub enum Host {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Links {
     /// From the sending host to the receiving one.
-    pairs: BTreeSet<(Host, Host)>,
+    pairs: SortedSet<(Host, Host)>,
     /// Only connections to listeners of this kind.
     only: Option<ListenerKind>,
 }

@@ -10,9 +10,8 @@ mod pipe;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use klamm_core::edge::{Channel, ConnId, ListenerKind};
+use klamm_core::sorted::SortedMap;
 
 use crate::clock::Time;
 use crate::disk::Span;
@@ -152,7 +151,7 @@ pub struct Network {
     of_clients: Vec<Vec<(Link, usize)>>,
     /// Each link has latencies of its own.
     latencies: Vec<Stream>,
-    links: BTreeMap<(Host, NodeId), usize>,
+    links: SortedMap<(Host, NodeId), usize>,
     troubles: Vec<Troubled>,
     seed: u64,
 }
@@ -193,7 +192,7 @@ impl Network {
             sweep_at: 64,
             of_clients: Vec::new(),
             latencies: Vec::new(),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             troubles: Vec::new(),
             seed,
         }

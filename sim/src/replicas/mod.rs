@@ -9,10 +9,11 @@ mod timeline;
 mod truth;
 mod voters;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use klamm_core::config::FlushPolicy;
 use klamm_core::disk::{DirIndex, DiskOp, DiskStep, LogOp, Owner, Path};
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{
     BrokerId, LeaderEpoch, METADATA_PARTITION, METADATA_TOPIC, Offset, TopicIdPartition, TopicPartition,
 };
@@ -35,9 +36,9 @@ pub(crate) type LogId = usize;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replicas {
     partitions: Vec<Truth>,
-    ids: BTreeMap<TopicIdPartition, LogId>,
+    ids: SortedMap<TopicIdPartition, LogId>,
     /// What each node means by a name now.
-    names: Vec<BTreeMap<TopicPartition, LogId>>,
+    names: Vec<SortedMap<TopicPartition, LogId>>,
     /// The voters of the metadata quorum, until its log is there.
     electorate: Electorate,
 }
@@ -176,7 +177,7 @@ impl Replicas {
         });
         self.partitions[index].log_mut(node);
         if self.names.len() <= node {
-            self.names.resize(node + 1, BTreeMap::new());
+            self.names.resize(node + 1, SortedMap::new());
         }
         self.names[node].insert(name, index);
         Some(index)

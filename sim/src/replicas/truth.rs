@@ -5,9 +5,9 @@
 //! matching and the committed prefix over the whole log, at the price of looking at each batch of each replica once.
 
 use core::fmt;
-use std::collections::BTreeMap;
 
 use klamm_core::config::FlushPolicy;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{LeaderEpoch, Offset, TopicPartition};
 
 use super::log::{Cause, Entry, ReplicaLog};
@@ -81,7 +81,7 @@ pub(crate) struct Truth {
     /// Below it, replicas were compacted, each on its own.
     compacted_end: Offset,
     /// Who has led, by epoch, in which of its lives.
-    leaders: BTreeMap<LeaderEpoch, (NodeId, u32)>,
+    leaders: SortedMap<LeaderEpoch, (NodeId, u32)>,
     /// Elections that the controller has called unclean.
     unclean: Vec<(LeaderEpoch, NodeId)>,
     /// The epoch of the last leader that legally lacked something committed. Who follows one from before may hear only now that it
@@ -92,10 +92,10 @@ pub(crate) struct Truth {
     /// The newest leader that a follower was told of.
     told_leader: (LeaderEpoch, Option<NodeId>),
     /// Nodes that have ended in no good order, and where what was committed ended then.
-    fallen: BTreeMap<NodeId, Offset>,
+    fallen: SortedMap<NodeId, Offset>,
     logs: Vec<Option<ReplicaLog>>,
     /// Nodes whose replica was deleted, and up to where they held it. A leader counts them until it hears that they are none any more.
-    released: BTreeMap<NodeId, Offset>,
+    released: SortedMap<NodeId, Offset>,
     /// Whose replicas count for what is committed; all, if `None`.
     pub(crate) electorate: Option<Electorate>,
 }
@@ -111,14 +111,14 @@ impl Truth {
             committed_once: 0,
             brought_back: None,
             compacted_end: 0,
-            leaders: BTreeMap::new(),
+            leaders: SortedMap::new(),
             unclean: Vec::new(),
             lost_in: -1,
             last_known: Vec::new(),
             told_leader: (-1, None),
-            fallen: BTreeMap::new(),
+            fallen: SortedMap::new(),
             logs: Vec::new(),
-            released: BTreeMap::new(),
+            released: SortedMap::new(),
             electorate: None,
         }
     }

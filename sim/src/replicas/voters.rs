@@ -1,9 +1,8 @@
 //! Who votes in the metadata quorum, as the records of its log say: read from what leaders append and from what lies on
 //! the disks, never from what a node believes.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{BrokerId, Offset};
 use klamm_wire::batch::{BatchView, ControlRecord};
 use klamm_wire::messages::{LeaderChangeMessage, VotersRecord};
@@ -20,7 +19,7 @@ pub(crate) struct VoterKey {
 }
 
 /// A set of voters.
-pub(crate) type VoterKeys = BTreeMap<BrokerId, VoterKey>;
+pub(crate) type VoterKeys = SortedMap<BrokerId, VoterKey>;
 
 /// What a control record of the metadata log says, with its offset.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,8 +1,7 @@
 //! The phases of a run: chaos, the healing of a part, the healing of all, rest, audit, a last power loss, an audit.
 
-use std::collections::BTreeMap;
-
 use klamm_core::edge::Input;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicIdPartition;
 
 use super::liveness;
@@ -199,7 +198,7 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
         let name = &world.ledger.partitions[*partition].name;
         Some((newest.topic(&name.topic)?.partition(name.partition), found.end))
     });
-    let ends: BTreeMap<TopicIdPartition, i64> = ends.collect();
+    let ends: SortedMap<TopicIdPartition, i64> = ends.collect();
     let asked = (0..world.machines.len()).find(|node| world.machines[*node].config.roles.broker);
     let Some(node) = asked.filter(|node| world.machines[*node].is_ready()) else { return Ok(()) };
     let mut ask_at = world.now();

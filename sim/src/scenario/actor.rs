@@ -12,11 +12,10 @@ mod operator;
 mod program;
 mod sharing;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use klamm_core::flaw::Flaw;
 use klamm_core::security::acl::Acl;
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::{BrokerId, TopicPartition};
 use klamm_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use klamm_wire::{ErrorCode, Secret, Str};
@@ -133,9 +132,9 @@ pub(super) struct Told {
 pub(super) struct Transaction {
     pub(super) outcome: Outcome,
     /// With whether they were acknowledged.
-    pub(super) records: BTreeMap<RecordId, bool>,
+    pub(super) records: SortedMap<RecordId, bool>,
     /// Offsets that it commits for a group.
-    pub(super) offsets: BTreeMap<PartitionId, i64>,
+    pub(super) offsets: SortedMap<PartitionId, i64>,
 }
 
 /// A scripted client.
@@ -161,18 +160,18 @@ pub struct Actor {
     heard: String,
     /// Producer id and epoch.
     identity: Option<(i64, i16)>,
-    sequences: BTreeMap<PartitionId, i32>,
+    sequences: SortedMap<PartitionId, i32>,
     next_number: u32,
     last: Option<Batch>,
     /// Partitions, and whether the group, that the coordinator knows to be part of the transaction.
-    added: BTreeSet<PartitionId>,
+    added: SortedSet<PartitionId>,
     pub(super) transactions: Vec<Transaction>,
     pub(super) position: i64,
     read: Vec<RecordId>,
     /// What it has read before the present task.
     history: Vec<RecordId>,
     /// What it has committed for its group, and when.
-    pub(super) commits: BTreeMap<PartitionId, (Time, i64)>,
+    pub(super) commits: SortedMap<PartitionId, (Time, i64)>,
     /// Everything committed was read, and nothing is open.
     pub(super) is_at_end: bool,
     /// Of its group, if it has one.
@@ -180,9 +179,9 @@ pub struct Actor {
     /// What it owns as a member of a group.
     owned: Vec<PartitionId>,
     /// Records of a share group that it was given, and where they stand.
-    taken: BTreeMap<RecordId, (PartitionId, i64)>,
+    taken: SortedMap<RecordId, (PartitionId, i64)>,
     /// Epochs of its next requests for such records, by leader.
-    sharing: BTreeMap<NodeId, i32>,
+    sharing: SortedMap<NodeId, i32>,
     user: Option<String>,
     /// It logs in on each connection.
     door: Option<Door>,
@@ -252,20 +251,20 @@ impl Actor {
             told: None,
             heard: String::new(),
             identity: None,
-            sequences: BTreeMap::new(),
+            sequences: SortedMap::new(),
             next_number: 0,
             last: None,
-            added: BTreeSet::new(),
+            added: SortedSet::new(),
             transactions: Vec::new(),
             position: 0,
             read: Vec::new(),
             history: Vec::new(),
-            commits: BTreeMap::new(),
+            commits: SortedMap::new(),
             is_at_end: false,
             me,
             owned: Vec::new(),
-            taken: BTreeMap::new(),
-            sharing: BTreeMap::new(),
+            taken: SortedMap::new(),
+            sharing: SortedMap::new(),
             user: client.user.clone(),
             door: (client.login.is_some() || client.token_of.is_some())
                 .then(|| Door::new(seed, number, client.login.as_deref())),
@@ -384,7 +383,7 @@ impl Actor {
 
     pub(super) fn begin(&mut self) {
         self.added.clear();
-        let (records, offsets) = (BTreeMap::new(), BTreeMap::new());
+        let (records, offsets) = (SortedMap::new(), SortedMap::new());
         self.transactions.push(Transaction { outcome: Outcome::Open, records, offsets });
     }
 

@@ -1,6 +1,6 @@
 //! The stage: the world of a scenario, and what its script knows about it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use klamm_core::config::{Config, FlushPolicy, Listener, MechanismConfig, SecurityProtocol, Voter};
 use klamm_core::edge::ListenerKind;
@@ -10,6 +10,7 @@ use klamm_core::security::Principal;
 use klamm_core::security::acl::Authorizer;
 use klamm_core::security::delegation::TokenKey;
 use klamm_core::security::sasl::Mechanism;
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::{BrokerId, TopicPartition};
 use klamm_wire::{Secret, Uuid};
 
@@ -35,11 +36,11 @@ pub(super) struct Stage<'a> {
     pub(super) seed: u64,
     pub(super) flaw: Option<Flaw>,
     /// Machines with names of their own.
-    pub(super) given: BTreeMap<String, Vec<NodeId>>,
+    pub(super) given: SortedMap<String, Vec<NodeId>>,
     /// Records by the names they have in the script.
-    pub(super) labels: BTreeMap<String, RecordId>,
+    pub(super) labels: SortedMap<String, RecordId>,
     /// What was read at the end by somebody who is shown committed transactions only, with how often.
-    pub(super) shown: BTreeMap<RecordId, u32>,
+    pub(super) shown: SortedMap<RecordId, u32>,
     /// Steps that wait for their condition.
     pub(super) rules: Vec<Step>,
     /// Every trouble of links so far, with its name.
@@ -153,9 +154,9 @@ impl<'a> Stage<'a> {
             scenario,
             seed,
             flaw,
-            given: BTreeMap::new(),
-            labels: BTreeMap::new(),
-            shown: BTreeMap::new(),
+            given: SortedMap::new(),
+            labels: SortedMap::new(),
+            shown: SortedMap::new(),
             rules: Vec::new(),
             harms: Vec::new(),
             heard: Vec::new(),
@@ -339,7 +340,7 @@ fn followers(world: &World, partition: &TopicPartition) -> Vec<NodeId> {
 }
 
 /// Partitions that are written to in transactions.
-pub(super) fn transactional(scenario: &Scenario) -> BTreeSet<PartitionId> {
+pub(super) fn transactional(scenario: &Scenario) -> SortedSet<PartitionId> {
     let inner = |step: &'_ Step| match &step.action {
         Action::When(_, steps) => steps.clone(),
         _ => vec![step.clone()],

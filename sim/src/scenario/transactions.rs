@@ -1,6 +1,6 @@
 //! What transactions of a script have come to, held against what `read_committed` shows.
 
-use std::collections::BTreeMap;
+use klamm_core::sorted::SortedMap;
 
 use super::actor::{Actor, Task, Transaction};
 use super::stage::{Stage, leader, loaded, transactional};
@@ -98,7 +98,7 @@ impl Stage<'_> {
         if world.ledger.has_lost_transactions(None, &judged) {
             return Ok(());
         }
-        let mut shown: BTreeMap<RecordId, u32> = BTreeMap::new();
+        let mut shown: SortedMap<RecordId, u32> = SortedMap::new();
         for partition in partitions {
             let kind = ClientKind::Consumer { partition, is_committed: true, group: None };
             let client = Client {
@@ -144,7 +144,7 @@ impl Stage<'_> {
         world: &World,
         object: &str,
         transaction: &Transaction,
-        shown: &BTreeMap<RecordId, u32>,
+        shown: &SortedMap<RecordId, u32>,
     ) -> Result<(), Violation> {
         let names = |test: &dyn Fn(&RecordId, bool) -> bool| {
             let found = transaction.records.iter().filter(|(id, acknowledged)| test(id, **acknowledged));

@@ -3,10 +3,11 @@
 //! Between two events only whoever plays the world (a script, the phases of a run) touches it. So copies are kept where that has
 //! happened, and others spread out over the rest: every state is the nearest copy before it and a few events more.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use klamm_core::disk::{DiskOp, DiskStep, LogOp, Owner};
+use klamm_core::sorted::SortedMap;
 use klamm_wire::messages::Request;
 
 use super::sight;
@@ -96,8 +97,8 @@ pub(crate) struct Tape {
     keeps_copies: bool,
     pub(super) sights: Vec<Sight>,
     pub(crate) remarks: Vec<Remark>,
-    contents: BTreeMap<u32, Content>,
-    labels: BTreeMap<RecordId, String>,
+    contents: SortedMap<u32, Content>,
+    labels: SortedMap<RecordId, String>,
     /// What the world looked like.
     look: u64,
     /// Messages that say something, sent or arrived.
@@ -130,8 +131,8 @@ impl Tape {
             keeps_copies: true,
             sights: Vec::new(),
             remarks: Vec::new(),
-            contents: BTreeMap::new(),
-            labels: BTreeMap::new(),
+            contents: SortedMap::new(),
+            labels: SortedMap::new(),
             look: 0,
             messages: 0,
         }

@@ -174,6 +174,9 @@ fn draw_bounds(random: &mut Stream, common: &Config) -> Config {
 
 #[cfg(test)]
 mod tests {
+
+    use klamm_core::sorted::SortedSet;
+
     use super::*;
 
     /// Goal: a quorum whose voters change begins with voters, has controllers to add, and everybody finds it.
@@ -203,7 +206,7 @@ mod tests {
     /// Goal: every cluster that is drawn could work. Method: what the node itself asks of its configuration.
     #[test]
     fn every_cluster_has_voters_and_brokers() {
-        let mut sizes = std::collections::BTreeSet::new();
+        let mut sizes = SortedSet::new();
         for seed in 0..300 {
             let configs = draw(seed, &Config::default(), None, 1);
             sizes.insert(configs.len());

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use klamm_core::config::FlushPolicy;
+use klamm_core::sorted::SortedSet;
 
 use super::MachinePlan;
 use super::workload::TopicPlan;
@@ -20,7 +21,7 @@ pub(super) fn draw_topics(random: &mut Stream, machines: &[MachinePlan]) -> Vec<
 /// Leaves topics out, by number, but never all of them, and partitions behind the first ones of each.
 pub(super) fn leave_out(topics: &mut Vec<TopicPlan>, left_out: &BTreeSet<usize>, partitions_max: u32) {
     let mut left = (0..topics.len()).filter(|number| !left_out.contains(number)).peekable();
-    let left: BTreeSet<usize> = if left.peek().is_none() { [0].into() } else { left.collect() };
+    let left: SortedSet<usize> = if left.peek().is_none() { [0].into() } else { left.collect() };
     let mut number = 0..;
     topics.retain(|_| number.next().is_some_and(|number| left.contains(&number)));
     for topic in topics {

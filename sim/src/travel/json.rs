@@ -131,7 +131,8 @@ impl<'a> Reader<'a> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
+
+    use klamm_core::sorted::{SortedMap, SortedSet};
 
     use serde_json::json;
 
@@ -144,15 +145,19 @@ mod tests {
         Nothing,
         One(u64),
         Two(i32, Option<&'static str>),
-        Named { set: BTreeSet<u8>, map: BTreeMap<(i32, i32), Vec<bool>>, names: BTreeMap<&'static str, f32> },
+        Named {
+            set: SortedSet<u8>,
+            map: SortedMap<(i32, i32), Vec<bool>>,
+            names: SortedMap<&'static str, f32>,
+        },
     }
 
     #[test]
     fn whatever_derives_debug_is_json() {
         let named = Shown::Named {
-            set: BTreeSet::from([1, 2]),
-            map: BTreeMap::from([((1, 2), vec![true, false])]),
-            names: BTreeMap::from([("a \"b\", {c}", 1.5)]),
+            set: SortedSet::from([1, 2]),
+            map: SortedMap::from([((1, 2), vec![true, false])]),
+            names: SortedMap::from([("a \"b\", {c}", 1.5)]),
         };
         let all =
             (Shown::Nothing, Shown::One(u64::MAX), Shown::Two(-1, Some("x: y")), Shown::Two(0, None), named);

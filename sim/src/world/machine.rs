@@ -1,10 +1,11 @@
 //! One machine of the world: a disk, two clocks, and maybe a process.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use klamm_core::config::Config;
 use klamm_core::edge::{Channel, Input};
 use klamm_core::node::Node;
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::{BrokerId, Offset};
 use klamm_wire::Uuid;
 
@@ -34,13 +35,13 @@ pub(crate) struct Process {
     /// The epoch in which the controller knows this life as a broker.
     pub(crate) broker_epoch: Option<Offset>,
     /// Brokers that it has fenced as the active controller, and not let in since.
-    pub(crate) fenced: BTreeSet<BrokerId>,
+    pub(crate) fenced: SortedSet<BrokerId>,
     /// The lives of other nodes that have fetched from it, the last one of each.
-    pub(crate) fetched_by: BTreeMap<NodeId, u32>,
+    pub(crate) fetched_by: SortedMap<NodeId, u32>,
     /// Whom the request it handles proposes for ISRs, with the epochs of the lives that are meant.
     pub(crate) proposed: Vec<(BrokerId, Offset)>,
     /// Connections to other nodes.
-    pub(crate) channels: BTreeMap<Channel, Outgoing>,
+    pub(crate) channels: SortedMap<Channel, Outgoing>,
     /// Since when, and how often, it was woken without doing anything.
     pub(crate) idle_wakes: (Time, u32),
     /// When the queue will wake it; earlier than or at its deadline.
@@ -63,10 +64,10 @@ impl Process {
             rules_changed: 0,
             marks: Marks::default(),
             broker_epoch: None,
-            fenced: BTreeSet::new(),
-            fetched_by: BTreeMap::new(),
+            fenced: SortedSet::new(),
+            fetched_by: SortedMap::new(),
             proposed: Vec::new(),
-            channels: BTreeMap::new(),
+            channels: SortedMap::new(),
             idle_wakes: (Time::default(), 0),
             armed: None,
             inbox: VecDeque::new(),

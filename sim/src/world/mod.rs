@@ -17,12 +17,11 @@ mod scripted;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use klamm_core::config::Config;
 use klamm_core::edge::{Channel, Effects, ListenerKind};
 use klamm_core::figures::EndOffsets;
 use klamm_core::job::Job;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicIdPartition;
 use klamm_wire::Uuid;
 
@@ -112,7 +111,7 @@ pub struct World {
     pub(crate) watch: Watch,
     pub(crate) faults: crate::faults::Faults,
     /// Disks as they were at some moment, to be put back.
-    pub(crate) images: BTreeMap<NodeId, DiskImage>,
+    pub(crate) images: SortedMap<NodeId, DiskImage>,
     hash: Hash128,
     events: u64,
     /// A run is given up after so many.
@@ -158,7 +157,7 @@ impl World {
             replicas: Replicas::default(),
             watch: Watch::default(),
             faults: crate::faults::Faults::default(),
-            images: BTreeMap::new(),
+            images: SortedMap::new(),
             hash: Hash128::default(),
             events: 0,
             events_max: u64::MAX,

@@ -24,6 +24,7 @@ use crate::cluster::Coordinated;
 use klamm_common::quota::Entity;
 use klamm_common::security::Principal;
 use klamm_common::security::acl::{Acl, Filter};
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{BrokerId, Offset, TopicPartition};
 
 /// Which broker can answer.
@@ -633,11 +634,11 @@ impl Ask {
         }
         let hopeless = (!hopeless.is_empty()).then(|| match self {
             Self::ListOffsets(..) => {
-                AdminReply::Offsets(hopeless.into_iter().map(|(name, code)| (name, Err(code))).collect())
+                AdminReply::Offsets(btree_map(hopeless.into_iter().map(|(name, code)| (name, Err(code)))))
             }
-            _ => AdminReply::LowWatermarks(
-                hopeless.into_iter().map(|(name, code)| (name, Err(code))).collect(),
-            ),
+            _ => AdminReply::LowWatermarks(btree_map(
+                hopeless.into_iter().map(|(name, code)| (name, Err(code))),
+            )),
         });
         Some(Pieces {
             asks: by_leader.into_iter().map(|(node, values)| with(Some(node), values)).collect(),

@@ -14,6 +14,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ApiError, ClusterBroker, ClusterDescription, LogDir, LogDirReplica};
+use klamm_common::sorted::btree_map;
 use klamm_common::types::TopicPartition;
 
 pub(super) fn describe_request(version: i16) -> Request {
@@ -91,7 +92,7 @@ pub(super) fn log_dirs_altered(response: &AlterReplicaLogDirsResponse) -> Absorb
             (name, ApiError::check(result.error_code, None))
         })
     });
-    Absorbed::done(AdminReply::PartitionsDone(results.collect()))
+    Absorbed::done(AdminReply::PartitionsDone(btree_map(results)))
 }
 
 fn replicas(dir: &DescribeLogDirsResult) -> BTreeMap<TopicPartition, LogDirReplica> {

@@ -4,6 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use klamm_common::sorted::btree_map;
 use klamm_wire::messages::describe_configs_request::DescribeConfigsResource;
 use klamm_wire::messages::describe_configs_response::DescribeConfigsResourceResult;
 use klamm_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -47,7 +48,7 @@ pub(super) fn described(response: &DescribeConfigsResponse) -> Absorbed {
         let entries: Vec<ConfigEntry> = result.configs.iter().map(entry).collect();
         Some((ConfigResource { kind, name: result.resource_name.clone() }, outcome.map(|()| entries)))
     });
-    Absorbed::done(AdminReply::Configs(results.collect()))
+    Absorbed::done(AdminReply::Configs(btree_map(results)))
 }
 
 /// `None` if the version cannot say it: the first one lists client metrics only.
@@ -110,5 +111,5 @@ pub(super) fn altered(ask: &Ask, response: &IncrementalAlterConfigsResponse) -> 
         let outcome = ApiError::check(result.error_code, result.error_message.as_ref());
         (result.resource_name.clone(), outcome)
     });
-    Absorbed::done(AdminReply::Done(results.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(results)))
 }

@@ -2,6 +2,7 @@
 
 use alloc::vec;
 
+use klamm_common::sorted::{btree_map, btree_set};
 use klamm_wire::messages::describe_groups_response::DescribedGroupMember;
 use klamm_wire::messages::{
     DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
@@ -34,7 +35,7 @@ pub(super) fn listed(ask: &Ask, response: &ListGroupsResponse) -> Absorbed {
         };
         (group.group_id.clone(), listing)
     });
-    Absorbed::done(AdminReply::Groups(groups.collect()))
+    Absorbed::done(AdminReply::Groups(btree_map(groups)))
 }
 
 pub(super) fn describe_request(group: &Str) -> Request {
@@ -47,7 +48,7 @@ pub(super) fn described(ask: &Ask, response: &DescribeGroupsResponse) -> Absorbe
         instance_id: member.group_instance_id.clone(),
         client_id: member.client_id.clone(),
         host: member.client_host.clone(),
-        assignment: decode_assignment(&member.member_assignment).unwrap_or_default(),
+        assignment: btree_set(decode_assignment(&member.member_assignment).unwrap_or_default()),
         raw_assignment: member.member_assignment.clone(),
         ..GroupMember::default()
     };
@@ -70,7 +71,7 @@ pub(super) fn described(ask: &Ask, response: &DescribeGroupsResponse) -> Absorbe
         };
         (group.group_id.clone(), outcome)
     });
-    Absorbed::done(AdminReply::GroupDescriptions(groups.collect()))
+    Absorbed::done(AdminReply::GroupDescriptions(btree_map(groups)))
 }
 
 pub(super) fn delete_request(group: &Str) -> Request {
@@ -86,5 +87,5 @@ pub(super) fn deleted(ask: &Ask, response: &DeleteGroupsResponse) -> Absorbed {
         .results
         .iter()
         .map(|group| (group.group_id.clone(), ApiError::check(group.error_code, None)));
-    Absorbed::done(AdminReply::Done(results.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(results)))
 }

@@ -18,6 +18,7 @@ use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ByPartition, ListedOffset};
 use crate::ErrorClass;
 use crate::consumer::{offset_fetch_request, offset_fetch_response};
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{Offset, TopicPartition};
 
 /// The replica id of those that are none.
@@ -200,6 +201,6 @@ pub(super) fn changed(
 ) -> Absorbed {
     let outcome = |code: ErrorCode| if code.is_error() { Err(code) } else { Ok(()) };
     group_error(ask, group).unwrap_or_else(|| {
-        Absorbed::done(AdminReply::Partitions(answers.map(|(name, code)| (name, outcome(code))).collect()))
+        Absorbed::done(AdminReply::Partitions(btree_map(answers.map(|(name, code)| (name, outcome(code))))))
     })
 }

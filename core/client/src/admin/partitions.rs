@@ -15,6 +15,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ApiError, ElectionType, Reassignment};
 use super::offsets::by_topic;
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{BrokerId, TopicPartition};
 
 /// `None` if the version can only elect preferred leaders.
@@ -51,7 +52,7 @@ pub(super) fn elected(ask: &Ask, response: &ElectLeadersResponse) -> Absorbed {
         return Absorbed::again(ask.clone(), ErrorCode::NOT_CONTROLLER);
     }
     match response.error_code {
-        ErrorCode::NONE => Absorbed::done(AdminReply::PartitionsDone(results.collect())),
+        ErrorCode::NONE => Absorbed::done(AdminReply::PartitionsDone(btree_map(results))),
         code => Absorbed::refused(code),
     }
 }
@@ -92,7 +93,7 @@ pub(super) fn reassigned(ask: &Ask, response: &AlterPartitionReassignmentsRespon
             (name, ApiError::check(result.error_code, result.error_message.as_ref()))
         })
     });
-    Absorbed::done(AdminReply::PartitionsDone(results.collect()))
+    Absorbed::done(AdminReply::PartitionsDone(btree_map(results)))
 }
 
 pub(super) fn list_request(partitions: Option<&BTreeSet<TopicPartition>>, timeout_ms: i32) -> Request {
@@ -123,5 +124,5 @@ pub(super) fn listed(ask: &Ask, response: &ListPartitionReassignmentsResponse) -
             (name, reassignment)
         })
     });
-    Absorbed::done(AdminReply::Reassignments(ongoing.collect()))
+    Absorbed::done(AdminReply::Reassignments(btree_map(ongoing)))
 }

@@ -18,6 +18,7 @@ use super::call::{
     AdminReply, ApiError, FeatureDescription, FeatureUpdate, NewVoter, QuorumDescription, QuorumListener,
     QuorumReplica,
 };
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{BrokerId, METADATA_TOPIC};
 
 pub(super) fn describe_request() -> Request {
@@ -120,8 +121,8 @@ pub(super) fn features(response: &ApiVersionsResponse) -> Absorbed {
     let finalized = response.finalized_features.iter();
     Absorbed::done(AdminReply::Features(FeatureDescription {
         epoch: response.finalized_features_epoch,
-        supported: supported.map(|f| (f.name.clone(), (f.min_version, f.max_version))).collect(),
-        finalized: finalized.map(|f| (f.name.clone(), f.max_version_level)).collect(),
+        supported: btree_map(supported.map(|f| (f.name.clone(), (f.min_version, f.max_version)))),
+        finalized: btree_map(finalized.map(|f| (f.name.clone(), f.max_version_level))),
     }))
 }
 

@@ -20,6 +20,7 @@ use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ApiError, GroupDescription, GroupMember, ShareOffset};
 use super::offsets::{by_topic, changed, group_error, named};
 use crate::ErrorClass;
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{Offset, TopicPartition};
 
 pub(super) fn describe_request(group: &Str) -> Request {
@@ -59,7 +60,7 @@ pub(super) fn described(ask: &Ask, response: &ShareGroupDescribeResponse) -> Abs
         let outcome = ApiError::check(group.error_code, group.error_message.as_ref()).map(|()| description);
         (group.group_id.clone(), outcome)
     });
-    Absorbed::done(AdminReply::GroupDescriptions(groups.collect()))
+    Absorbed::done(AdminReply::GroupDescriptions(btree_map(groups)))
 }
 
 pub(super) fn offsets_request(group: &Str) -> Request {
@@ -118,5 +119,5 @@ pub(super) fn deleted(ask: &Ask, response: &DeleteShareGroupOffsetsResponse) -> 
     let answers = response.responses.iter().map(|topic| {
         (topic.topic_name.clone(), ApiError::check(topic.error_code, topic.error_message.as_ref()))
     });
-    Absorbed::done(AdminReply::Done(answers.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(answers)))
 }

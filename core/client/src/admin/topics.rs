@@ -21,6 +21,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ApiError, ByName, CreatedTopic, DescribedPartition, DescribedTopic, NewTopic};
+use klamm_common::sorted::btree_map;
 use klamm_common::types::{BrokerId, TopicPartition};
 
 /// The controller has moved and nothing was done: ask the new one.
@@ -64,7 +65,7 @@ pub(super) fn created(ask: &Ask, response: &CreateTopicsResponse) -> Absorbed {
         };
         (topic.name.clone(), outcome.map(|()| created))
     });
-    Absorbed::done(AdminReply::TopicsCreated(created.collect()))
+    Absorbed::done(AdminReply::TopicsCreated(btree_map(created)))
 }
 
 pub(super) fn delete_request(names: &[Str], version: i16, timeout_ms: i32) -> Request {
@@ -86,7 +87,7 @@ pub(super) fn deleted(ask: &Ask, response: &DeleteTopicsResponse) -> Absorbed {
         let outcome = ApiError::check(topic.error_code, topic.error_message.as_ref());
         (topic.name.clone().unwrap_or_default(), outcome)
     });
-    Absorbed::done(AdminReply::Done(deleted.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(deleted)))
 }
 
 pub(super) fn create_partitions_request(
@@ -112,7 +113,7 @@ pub(super) fn partitions_created(ask: &Ask, response: &CreatePartitionsResponse)
         .results
         .iter()
         .map(|topic| (topic.name.clone(), ApiError::check(topic.error_code, topic.error_message.as_ref())));
-    Absorbed::done(AdminReply::Done(results.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(results)))
 }
 
 pub(super) fn describe_request(names: &[Str], cursor: Option<&TopicPartition>) -> Request {
@@ -140,12 +141,12 @@ pub(super) fn described(ask: &Ask, response: DescribeTopicPartitionsResponse) ->
         let described = DescribedTopic {
             topic_id: topic.topic_id,
             is_internal: topic.is_internal,
-            partitions: topic.partitions.into_iter().map(|p| (p.partition_index, partition(p))).collect(),
+            partitions: btree_map(topic.partitions.into_iter().map(|p| (p.partition_index, partition(p)))),
         };
         let outcome = ApiError::check(topic.error_code, None).map(|()| described);
         (topic.name.unwrap_or_default(), outcome)
     });
-    let topics: ByName<DescribedTopic> = topics.collect();
+    let topics: ByName<DescribedTopic> = btree_map(topics);
     let more = response.next_cursor.map(|next| {
         let cursor = TopicPartition { topic: next.topic_name, partition: next.partition_index };
         let Ask::DescribeTopics { names, .. } = ask else { unreachable!("{ask:?} has no cursor") };
@@ -178,10 +179,10 @@ pub(super) fn metadata(response: &MetadataResponse) -> Absorbed {
         let described = DescribedTopic {
             topic_id: topic.topic_id,
             is_internal: topic.is_internal,
-            partitions: topic.partitions.iter().map(|p| (p.partition_index, partition(p))).collect(),
+            partitions: btree_map(topic.partitions.iter().map(|p| (p.partition_index, partition(p)))),
         };
         let outcome = ApiError::check(topic.error_code, None).map(|()| described);
         (topic.name.clone().unwrap_or_default(), outcome)
     });
-    Absorbed::done(AdminReply::Topics(topics.collect()))
+    Absorbed::done(AdminReply::Topics(btree_map(topics)))
 }

@@ -15,6 +15,7 @@ use klamm_wire::{ErrorCode, Secret, Str};
 use super::ask::{Absorbed, Ask};
 use super::call::{AdminReply, ApiError};
 use klamm_common::security::sasl::Scram;
+use klamm_common::sorted::btree_map;
 
 /// A change of one user.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +54,7 @@ pub(super) fn described(response: &DescribeUserScramCredentialsResponse) -> Abso
         let outcome = ApiError::check(user.error_code, user.error_message.as_ref());
         (user.user.clone(), outcome.map(|()| known))
     });
-    Absorbed::done(AdminReply::Users(results.collect()))
+    Absorbed::done(AdminReply::Users(btree_map(results)))
 }
 
 pub(super) fn alter_request(changes: &[UserChange]) -> Request {
@@ -84,5 +85,5 @@ pub(super) fn altered(ask: &Ask, response: &AlterUserScramCredentialsResponse) -
     let results = response.results.iter().map(|result| {
         (result.user.clone(), ApiError::check(result.error_code, result.error_message.as_ref()))
     });
-    Absorbed::done(AdminReply::Done(results.collect()))
+    Absorbed::done(AdminReply::Done(btree_map(results)))
 }

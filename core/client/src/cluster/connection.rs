@@ -1,12 +1,13 @@
 //! One connection of a client: its life, its versions, what is in flight on it.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, Request};
 use klamm_wire::{ApiKey, ErrorCode};
 
 use klamm_common::security::sasl::Login;
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::Timestamp;
 
 /// The version that negotiation begins with: the newest whose answer this build can read.
@@ -68,7 +69,7 @@ pub(super) struct Connection<P> {
     /// While ready: when to log in again.
     renew_at: Option<Timestamp>,
     /// Lowest and highest version of each API, as the broker says.
-    pub(super) versions: BTreeMap<ApiKey, (i16, i16)>,
+    pub(super) versions: SortedMap<ApiKey, (i16, i16)>,
     /// In the order of sending, which is the order of answers.
     pub(super) in_flight: VecDeque<InFlight<P>>,
 }
@@ -82,7 +83,7 @@ impl<P> Default for Connection<P> {
             setup_deadline: Timestamp::default(),
             login: None,
             renew_at: None,
-            versions: BTreeMap::new(),
+            versions: SortedMap::new(),
             in_flight: VecDeque::new(),
         }
     }

@@ -1,6 +1,5 @@
 //! Which broker coordinates a group or a transactional id.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -8,6 +7,7 @@ use klamm_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse, Requ
 use klamm_wire::{ErrorCode, Str};
 
 use super::super::{ErrorClass, NodeRef};
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::Timestamp;
 use klamm_common::types::BrokerId;
 
@@ -49,7 +49,7 @@ struct Entry {
 /// Coordinators that are known or looked for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Coordinators {
-    entries: BTreeMap<Coordinated, Entry>,
+    entries: SortedMap<Coordinated, Entry>,
 }
 
 impl Coordinators {

@@ -1,6 +1,6 @@
 //! What a client knows about brokers, topics and leaders, and when it asks again.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::metadata_request::MetadataRequestTopic;
@@ -10,6 +10,7 @@ use klamm_wire::messages::{
 };
 use klamm_wire::{ErrorCode, Str, Uuid};
 
+use klamm_common::sorted::{SortedSet, btree_map};
 use klamm_common::time::Timestamp;
 use klamm_common::types::{BrokerId, LeaderEpoch};
 
@@ -96,7 +97,7 @@ impl Metadata {
 
     /// Takes an answer. A partition whose leader epoch is older than the known one keeps what is known: the
     /// answer came from a broker that lags behind (KIP-320).
-    pub(super) fn update(&mut self, response: &MetadataResponse, wanted: &BTreeSet<Str>) {
+    pub(super) fn update(&mut self, response: &MetadataResponse, wanted: &SortedSet<Str>) {
         self.cluster_id.clone_from(&response.cluster_id);
         self.controller = (response.controller_id >= 0).then_some(response.controller_id);
         if !response.brokers.is_empty() {
@@ -105,7 +106,7 @@ impl Metadata {
                 let (host, rack) = (broker.host.clone(), broker.rack.clone());
                 Some((broker.node_id, BrokerMetadata { host, port, rack }))
             });
-            self.brokers = known.collect();
+            self.brokers = btree_map(known);
         }
         let mut topics = BTreeMap::new();
         for topic in &response.topics {
@@ -185,7 +186,7 @@ fn describe(topic: &MetadataResponseTopic, known: Option<&TopicMetadata>) -> Top
         error: topic.error_code,
         topic_id: topic.topic_id,
         is_internal: topic.is_internal,
-        partitions: topic.partitions.iter().map(|new| (new.partition_index, partition(new))).collect(),
+        partitions: btree_map(topic.partitions.iter().map(|new| (new.partition_index, partition(new)))),
     }
 }
 
@@ -193,7 +194,7 @@ fn describe(topic: &MetadataResponseTopic, known: Option<&TopicMetadata>) -> Top
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MetadataRefresh {
     /// Topics that metadata has to hold, besides the brokers.
-    topics: BTreeSet<Str>,
+    topics: SortedSet<Str>,
     wanted: bool,
     pub(super) in_flight: bool,
     pub(super) failures: u32,
@@ -204,11 +205,11 @@ pub(crate) struct MetadataRefresh {
 }
 
 impl MetadataRefresh {
-    pub(super) fn topics(&self) -> &BTreeSet<Str> {
+    pub(super) fn topics(&self) -> &SortedSet<Str> {
         &self.topics
     }
 
-    pub(super) fn set_topics(&mut self, topics: BTreeSet<Str>) {
+    pub(super) fn set_topics(&mut self, topics: SortedSet<Str>) {
         if self.topics != topics {
             self.topics = topics;
             self.on_new_topic();

@@ -10,7 +10,6 @@ mod login;
 mod metadata;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -22,6 +21,7 @@ use super::{ClientEffect, ClientInput, ClientRequest, Lane, NodeRef};
 use klamm_common::flaw::Flaw;
 use klamm_common::rng::Rng;
 use klamm_common::security::sasl::{Credentials, SaltedPasswords};
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::BrokerId;
 
@@ -153,7 +153,7 @@ enum Purpose<T> {
 pub(crate) struct Cluster<T> {
     config: ClusterConfig,
     rng: Rng,
-    connections: BTreeMap<NodeRef, Connection<Purpose<T>>>,
+    connections: SortedMap<NodeRef, Connection<Purpose<T>>>,
     /// What the machine knows of topics and brokers.
     pub(crate) metadata: Metadata,
     refresh: MetadataRefresh,
@@ -171,7 +171,7 @@ impl<T: Clone> Cluster<T> {
         Self {
             config,
             rng,
-            connections: BTreeMap::new(),
+            connections: SortedMap::new(),
             metadata: Metadata::default(),
             refresh: MetadataRefresh::default(),
             coordinators: Coordinators::default(),
@@ -567,7 +567,7 @@ impl<T: Clone> Cluster<T> {
     }
 
     /// Says what metadata has to hold; asks for it if something new is wanted.
-    pub(crate) fn set_topics(&mut self, topics: BTreeSet<Str>) {
+    pub(crate) fn set_topics(&mut self, topics: SortedSet<Str>) {
         self.refresh.set_topics(topics);
     }
 

@@ -1,10 +1,10 @@
 //! Who gets which partition: computed by the leader of a group, the same for the same input.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::Str;
 
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::types::TopicPartition;
 
 /// A strategy of the classic group protocol.
@@ -41,7 +41,7 @@ impl Assignor {
     ///
     /// For the cooperative strategy a partition that moves is given to nobody this time: its owner has to let it go
     /// first, and rejoins when it has.
-    pub(super) fn assign(self, members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
+    pub(super) fn assign(self, members: &[Member], partitions: &SortedMap<Str, i32>) -> Assignment {
         let mut assignment = match self {
             Self::Range => range(members, partitions),
             Self::RoundRobin => round_robin(members, partitions),
@@ -62,7 +62,7 @@ impl Assignor {
 pub(super) struct Member {
     pub(super) id: Str,
     pub(super) instance_id: Option<Str>,
-    pub(super) topics: BTreeSet<Str>,
+    pub(super) topics: SortedSet<Str>,
     /// What it had before, as it says.
     pub(super) owned: Vec<TopicPartition>,
     /// Of the assignment it had before; of two claims the younger one counts.
@@ -80,7 +80,7 @@ impl Member {
 }
 
 /// Partitions by member.
-pub(super) type Assignment = BTreeMap<Str, Vec<TopicPartition>>;
+pub(super) type Assignment = SortedMap<Str, Vec<TopicPartition>>;
 
 fn in_order(members: &[Member]) -> Vec<&Member> {
     let mut sorted: Vec<&Member> = members.iter().collect();
@@ -97,7 +97,7 @@ fn all_partitions<'a>(partitions: impl Iterator<Item = (&'a Str, &'a i32)>) -> V
 }
 
 /// Source: Kafka's `RangeAssignor`, without racks.
-fn range(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
+fn range(members: &[Member], partitions: &SortedMap<Str, i32>) -> Assignment {
     let mut assignment = Assignment::new();
     for (topic, count) in partitions {
         let interested: Vec<&Member> =
@@ -118,7 +118,7 @@ fn range(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
 }
 
 /// Source: Kafka's `RoundRobinAssignor`.
-fn round_robin(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
+fn round_robin(members: &[Member], partitions: &SortedMap<Str, i32>) -> Assignment {
     let members = in_order(members);
     let mut assignment = Assignment::new();
     let mut turn = 0;
@@ -138,7 +138,7 @@ fn round_robin(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignmen
 /// First every valid claim is honoured, then what nobody has goes to whoever has least, then partitions move from
 /// the richest to the poorest that may have them while they differ by two or more. Every move lowers the sum of
 /// squares of the loads, so it ends.
-fn sticky(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
+fn sticky(members: &[Member], partitions: &SortedMap<Str, i32>) -> Assignment {
     let members = in_order(members);
     let mut owner = valid_claims(&members, partitions);
     let mut load: Vec<usize> =
@@ -169,8 +169,8 @@ fn sticky(members: &[Member], partitions: &BTreeMap<Str, i32>) -> Assignment {
 
 /// The owner of each partition whose claim holds: it exists, is subscribed, and nobody has a younger claim.
 /// Two claims of the same generation cannot both be true, so neither counts.
-fn valid_claims(members: &[&Member], partitions: &BTreeMap<Str, i32>) -> BTreeMap<TopicPartition, usize> {
-    let mut claims: BTreeMap<TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
+fn valid_claims(members: &[&Member], partitions: &SortedMap<Str, i32>) -> SortedMap<TopicPartition, usize> {
+    let mut claims: SortedMap<TopicPartition, (i32, Option<usize>)> = SortedMap::new();
     for (index, member) in members.iter().enumerate() {
         for partition in &member.owned {
             let exists = partitions.get(&partition.topic).is_some_and(|count| partition.partition < *count);
@@ -190,7 +190,7 @@ fn valid_claims(members: &[&Member], partitions: &BTreeMap<Str, i32>) -> BTreeMa
 
 /// The move that helps most, if any does.
 fn next_move(
-    owner: &BTreeMap<TopicPartition, usize>,
+    owner: &SortedMap<TopicPartition, usize>,
     load: &[usize],
     members: usize,
     wants: impl Fn(usize, &TopicPartition) -> bool,
@@ -208,7 +208,7 @@ fn next_move(
 
 /// Takes every partition out of the assignment that another member says it still has.
 fn withhold_moves(members: &[Member], assignment: &mut Assignment) {
-    let mut owners: BTreeMap<&TopicPartition, BTreeSet<&Str>> = BTreeMap::new();
+    let mut owners: SortedMap<&TopicPartition, SortedSet<&Str>> = SortedMap::new();
     for member in members {
         for partition in &member.owned {
             owners.entry(partition).or_default().insert(&member.id);
@@ -240,7 +240,7 @@ mod tests {
         TopicPartition { topic: topic.into(), partition }
     }
 
-    fn topics(counts: &[(&str, i32)]) -> BTreeMap<Str, i32> {
+    fn topics(counts: &[(&str, i32)]) -> SortedMap<Str, i32> {
         counts.iter().map(|(topic, count)| (Str::from(*topic), *count)).collect()
     }
 

@@ -1,6 +1,5 @@
 //! The strategies of the classic protocol over the lives of drawn groups: members come and go, subscribe to more and to less.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -10,6 +9,7 @@ use proptest::sample::Index;
 
 use super::assignor::{Assignment, Assignor, Member};
 use crate::for_all::for_all;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::types::TopicPartition;
 
 /// What happens between two rebalances.
@@ -50,7 +50,7 @@ fn groups(all_alike: bool) -> impl Strategy<Value = (Vec<i32>, Vec<Step>)> {
 /// A group and what its members have.
 #[derive(Debug)]
 struct Group {
-    topics: BTreeMap<Str, i32>,
+    topics: SortedMap<Str, i32>,
     members: Vec<Member>,
     joined: u32,
     generation: i32,
@@ -62,7 +62,7 @@ impl Group {
         Self { topics: topics.collect(), members: Vec::new(), joined: 0, generation: 0 }
     }
 
-    fn subscription(&self, bits: u8) -> BTreeSet<Str> {
+    fn subscription(&self, bits: u8) -> SortedSet<Str> {
         let chosen = self.topics.keys().zip(0..).filter(|(_, bit)| bits >> bit & 1 == 1);
         chosen.map(|(topic, _)| topic.clone()).collect()
     }
@@ -106,7 +106,7 @@ impl Group {
 
     /// Each partition of a topic that somebody subscribes to is with one subscriber.
     fn check_complete(&self) {
-        let mut owned = BTreeSet::new();
+        let mut owned = SortedSet::new();
         for member in &self.members {
             for partition in &member.owned {
                 assert!(member.topics.contains(&partition.topic), "{partition} is wanted");

@@ -11,6 +11,7 @@ use super::subscription::Position;
 use super::{Consumer, ConsumerError, ConsumerOutcome, Effects, Tag};
 use crate::producer::GroupOffsets;
 use crate::{ClientEffect, ErrorClass, Lane};
+use klamm_common::sorted::{SortedMap, btree_map};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
@@ -41,7 +42,7 @@ impl Consumer {
         let known = |state: &super::PartitionState| state.position == Position::At;
         let all = self.partitions.iter().filter(|(_, state)| known(state));
         let offsets = all.map(|(name, state)| (name.clone(), (state.next, state.leader_epoch)));
-        offsets.filter(|(name, (offset, _))| self.committed.get(name) != Some(offset)).collect()
+        btree_map(offsets.filter(|(name, (offset, _))| self.committed.get(name) != Some(offset)))
     }
 
     /// The same as a transaction commits them: in the name of this member, as it is now. `None` if the coordinator does not
@@ -161,7 +162,7 @@ impl Consumer {
 
     fn commit_request(&self, offsets: &Offsets, version: i16) -> OffsetCommitRequest {
         let group = self.config.group.as_ref().expect("only groups commit");
-        let mut topics: BTreeMap<Str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<Str, Vec<OffsetCommitRequestPartition>> = SortedMap::new();
         for (name, (offset, leader_epoch)) in offsets {
             topics.entry(name.topic.clone()).or_default().push(OffsetCommitRequestPartition {
                 partition_index: name.partition,
@@ -221,7 +222,7 @@ impl Consumer {
     pub(super) fn finish_commit(&mut self, commit: PendingCommit, error: ErrorCode, fx: &mut Effects) {
         let automatic = commit.automatic;
         let offsets: BTreeMap<TopicPartition, Offset> =
-            commit.offsets.into_iter().map(|(name, (offset, _))| (name, offset)).collect();
+            btree_map(commit.offsets.into_iter().map(|(name, (offset, _))| (name, offset)));
         if error == ErrorCode::NONE {
             let ours = |name: &TopicPartition| self.partitions.contains(name);
             let kept = offsets.iter().filter(|(name, _)| ours(name));

@@ -1,6 +1,6 @@
 //! Fetching: requests to leaders, and records out of their answers.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -18,6 +18,7 @@ use super::{Consumer, ConsumerError, ConsumerOutcome, ConsumerRecord, Effects, I
 use crate::cluster::CurrentLeader;
 use crate::{ClientEffect, ErrorClass, NodeRef};
 use klamm_common::flaw::Flaw;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::Now;
 use klamm_common::types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
@@ -41,7 +42,7 @@ impl Consumer {
     pub(super) fn maybe_fetch(&mut self, now: Now, fx: &mut Effects) {
         self.leave_useless_replicas(now);
         let ahead = usize::try_from(self.config.max_partition_fetch_bytes).unwrap_or(usize::MAX);
-        let mut leaders: BTreeMap<NodeRef, Vec<TopicPartition>> = BTreeMap::new();
+        let mut leaders: SortedMap<NodeRef, Vec<TopicPartition>> = SortedMap::new();
         let mut leaderless = false;
         for (name, state) in self.partitions.iter() {
             if !state.is_fetchable(now.monotonic, ahead) {
@@ -90,7 +91,7 @@ impl Consumer {
 
     /// Brokers of which a partition has as much buffered as it may. A fetch for the others alone must not wait there until they have
     /// something, for that one would wait with them.
-    pub(super) fn full_sources(&self, ahead: usize) -> BTreeSet<NodeRef> {
+    pub(super) fn full_sources(&self, ahead: usize) -> SortedSet<NodeRef> {
         let is_full = |state: &PartitionState| !state.paused && state.buffered_bytes >= ahead;
         let full = self.partitions.iter().filter(|(_, state)| is_full(state));
         full.filter_map(|(name, state)| self.source(name, state)).collect()
@@ -109,7 +110,7 @@ impl Consumer {
             return self.report(ConsumerError::Unsupported(ApiKey::Fetch), fx);
         };
         let by_name = version <= LAST_VERSION_WITH_NAMES;
-        let mut topics: BTreeMap<Str, FetchTopic> = BTreeMap::new();
+        let mut topics: SortedMap<Str, FetchTopic> = SortedMap::new();
         let mut fetched = Fetched::new();
         let mut names_rack = version >= RACK_SINCE;
         let names_epochs = version >= EPOCHS_SINCE && !self.config.cluster.has_flaw(Flaw::ConsumerReadsOn);
@@ -195,7 +196,7 @@ impl Consumer {
         for at in &response.node_endpoints {
             self.cluster.learn_broker(at.node_id, &at.host, at.port, at.rack.as_ref());
         }
-        let mut answers: BTreeMap<(Str, i32), &PartitionData> = BTreeMap::new();
+        let mut answers: SortedMap<(Str, i32), &PartitionData> = SortedMap::new();
         for topic in &response.responses {
             let name = if topic.topic.is_empty() {
                 self.topic_name(topic.topic_id)
@@ -466,14 +467,14 @@ struct AbortFilter<'a> {
     /// Not reached yet, by first offset.
     ahead: Vec<&'a AbortedTransaction>,
     /// Producers whose transaction is being hidden.
-    hidden: BTreeSet<i64>,
+    hidden: SortedSet<i64>,
 }
 
 impl<'a> AbortFilter<'a> {
     fn new(aborted: &'a [AbortedTransaction]) -> Self {
         let mut ahead: Vec<&AbortedTransaction> = aborted.iter().collect();
         ahead.sort_by_key(|aborted| core::cmp::Reverse(aborted.first_offset));
-        Self { ahead, hidden: BTreeSet::new() }
+        Self { ahead, hidden: SortedSet::new() }
     }
 
     fn lets_through(&mut self, batch: &BatchView, limit: usize) -> Result<bool, BatchError> {

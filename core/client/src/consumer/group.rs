@@ -1,6 +1,5 @@
 //! Membership in a classic group: join, sync, heartbeat, leave.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -20,6 +19,7 @@ use super::protocol::{
 use super::{Consumer, ConsumerError, ConsumerOutcome, Effects, StartAt, Tag};
 use crate::cluster::Coordinated;
 use crate::{ClientEffect, ErrorClass, Lane, NodeRef};
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::TopicPartition;
 
@@ -66,7 +66,7 @@ pub(super) struct Membership {
     heartbeat_at: Timestamp,
     heartbeat_in_flight: bool,
     /// Partition counts that the assignment was computed from; a change calls for another one.
-    counts: Option<BTreeMap<Str, i32>>,
+    counts: Option<SortedMap<Str, i32>>,
 }
 
 impl Default for Membership {
@@ -271,7 +271,7 @@ impl Consumer {
     /// Computes the assignment once metadata says something about every topic of the group.
     fn maybe_assign(&mut self, now: Now, fx: &mut Effects) {
         let State::Leading { members, assignor } = &self.membership.state else { return };
-        let topics: BTreeSet<&Str> = members.iter().flat_map(|member| &member.topics).collect();
+        let topics: SortedSet<&Str> = members.iter().flat_map(|member| &member.topics).collect();
         if topics.iter().any(|topic| !self.cluster.metadata.topics.contains_key(*topic)) {
             self.cluster.refresh_metadata();
             return;
@@ -287,7 +287,7 @@ impl Consumer {
         self.sync(now, assignments, fx);
     }
 
-    fn partition_counts<'a>(&self, topics: impl Iterator<Item = &'a Str>) -> BTreeMap<Str, i32> {
+    fn partition_counts<'a>(&self, topics: impl Iterator<Item = &'a Str>) -> SortedMap<Str, i32> {
         let known = topics.filter_map(|topic| {
             let metadata = self.cluster.metadata.usable_topic(topic)?;
             Some((topic.clone(), metadata.partition_count()))
@@ -340,7 +340,7 @@ impl Consumer {
         for partition in &assigned {
             self.cluster.add_topic(&partition.topic);
         }
-        let owned: BTreeSet<TopicPartition> = self.partitions.names().cloned().collect();
+        let owned: SortedSet<TopicPartition> = self.partitions.names().cloned().collect();
         let lost: Vec<TopicPartition> = owned.difference(&assigned).cloned().collect();
         if !lost.is_empty() {
             assert!(self.is_cooperative(), "an eager member has given everything up before it joined");
@@ -498,7 +498,7 @@ impl Consumer {
     /// The subscription or the number of partitions has changed: the group has to be computed anew.
     pub(super) fn maybe_rejoin_for_metadata(&mut self) {
         let Some(counts) = &self.membership.counts else { return };
-        let topics: BTreeSet<Str> = counts.keys().chain(&self.topics).cloned().collect();
+        let topics: SortedSet<Str> = counts.keys().chain(&self.topics).cloned().collect();
         let now_counts = self.partition_counts(topics.iter());
         // A topic that is missing for a moment keeps its owners.
         if now_counts.iter().any(|(topic, count)| counts.get(topic) != Some(count)) {

@@ -27,6 +27,7 @@ use super::cluster::{Cluster, Note};
 use super::producer::Header;
 use super::{ClientEffect, ClientInput, ClientMachine, Metadata, NodeRef};
 use klamm_common::rng::Rng;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
@@ -206,13 +207,13 @@ pub struct Consumer {
     config: ConsumerConfig,
     cluster: Cluster<Tag>,
     /// Subscribed topics; empty when partitions are assigned by hand.
-    topics: BTreeSet<Str>,
+    topics: SortedSet<Str>,
     partitions: Partitions,
     /// Leaders that hold a fetch of ours.
-    fetching: BTreeSet<NodeRef>,
+    fetching: SortedSet<NodeRef>,
     membership: Membership,
     /// What the group gave us last, told to the next leader for the sake of sticky strategies.
-    owned_before: BTreeSet<TopicPartition>,
+    owned_before: SortedSet<TopicPartition>,
     known_coordinator: Option<NodeRef>,
     poll: Option<PendingPoll>,
     /// When the last poll was answered, while none waits.
@@ -221,9 +222,9 @@ pub struct Consumer {
     commits_in_flight: usize,
     commits_begun: u64,
     /// Brokers of which a partition has as much buffered as it may are asked for the others again then.
-    brief_at: BTreeMap<NodeRef, Timestamp>,
+    brief_at: SortedMap<NodeRef, Timestamp>,
     /// Next offsets known to be committed.
-    committed: BTreeMap<TopicPartition, Offset>,
+    committed: SortedMap<TopicPartition, Offset>,
     auto_commit_at: Timestamp,
     leave_in_flight: bool,
     closing: Closing,
@@ -236,19 +237,19 @@ impl Consumer {
         Self {
             config,
             cluster,
-            topics: BTreeSet::new(),
+            topics: SortedSet::new(),
             partitions: Partitions::default(),
-            fetching: BTreeSet::new(),
+            fetching: SortedSet::new(),
             membership: Membership::default(),
-            owned_before: BTreeSet::new(),
+            owned_before: SortedSet::new(),
             known_coordinator: None,
             poll: None,
             polled_at: None,
             commits: VecDeque::new(),
             commits_in_flight: 0,
             commits_begun: 0,
-            brief_at: BTreeMap::new(),
-            committed: BTreeMap::new(),
+            brief_at: SortedMap::new(),
+            committed: SortedMap::new(),
             auto_commit_at: Timestamp::default(),
             leave_in_flight: false,
             closing: Closing::No,
@@ -297,7 +298,7 @@ impl Consumer {
 
     fn on_command(&mut self, now: Now, command: ConsumerCommand, fx: &mut Effects) {
         match command {
-            ConsumerCommand::Subscribe(topics) => self.subscribe(topics),
+            ConsumerCommand::Subscribe(topics) => self.subscribe(topics.into_iter().collect()),
             ConsumerCommand::Assign(partitions) => self.assign(now, partitions, fx),
             ConsumerCommand::Poll { max_records, timeout_ms } => {
                 let deadline = now.monotonic.after_ms(i64::from(timeout_ms));
@@ -321,7 +322,7 @@ impl Consumer {
         }
     }
 
-    fn subscribe(&mut self, topics: BTreeSet<Str>) {
+    fn subscribe(&mut self, topics: SortedSet<Str>) {
         assert!(self.config.group.is_some(), "a subscription needs a group");
         assert!(!topics.is_empty(), "a subscription names topics");
         if self.topics.is_empty() {

@@ -1,6 +1,5 @@
 //! Where to begin: committed offsets from the group, looked-up offsets from the leaders.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -17,6 +16,7 @@ use super::fetcher::Fetched;
 use super::subscription::Position;
 use super::{Consumer, ConsumerError, Effects, Isolation, OffsetReset, Tag};
 use crate::{ErrorClass, Lane, NodeRef};
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::Now;
 use klamm_common::types::{Offset, TopicPartition};
 
@@ -30,7 +30,7 @@ const CONSUMER: i32 = -1;
 impl Consumer {
     /// Asks the leaders for the offsets of all partitions that wait for one.
     pub(super) fn maybe_look_up_offsets(&mut self, now: Now, fx: &mut Effects) {
-        let mut leaders: BTreeMap<NodeRef, Vec<(TopicPartition, i64)>> = BTreeMap::new();
+        let mut leaders: SortedMap<NodeRef, Vec<(TopicPartition, i64)>> = SortedMap::new();
         let mut leaderless = false;
         for (name, state) in self.partitions.iter() {
             let Position::Lookup(timestamp) = state.position else { continue };
@@ -62,7 +62,7 @@ impl Consumer {
         let Some(version) = self.cluster.version(leader, ApiKey::ListOffsets, i16::MAX) else {
             return self.report(ConsumerError::Unsupported(ApiKey::ListOffsets), fx);
         };
-        let mut topics: BTreeMap<Str, Vec<ListOffsetsPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<Str, Vec<ListOffsetsPartition>> = SortedMap::new();
         let mut asked = Fetched::new();
         for (name, timestamp) in wanted {
             let state = self.partitions.get_mut(name).expect("just listed");
@@ -144,7 +144,7 @@ impl Consumer {
         else {
             return self.report(ConsumerError::Unsupported(ApiKey::OffsetFetch), fx);
         };
-        let mut topics: BTreeMap<Str, Vec<i32>> = BTreeMap::new();
+        let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
         let mut asked = Fetched::new();
         for name in wanted {
             topics.entry(name.topic.clone()).or_default().push(name.partition);
@@ -212,12 +212,12 @@ pub struct CommittedOffset {
 }
 
 /// Committed offsets by partition, or why there is none; `Ok(None)` if nothing was committed.
-pub(crate) type CommittedOffsets = BTreeMap<TopicPartition, (ErrorCode, Option<CommittedOffset>)>;
+pub(crate) type CommittedOffsets = SortedMap<TopicPartition, (ErrorCode, Option<CommittedOffset>)>;
 
 /// A request for committed offsets; for all of them without `topics`, which version 1 cannot say.
 pub(crate) fn offset_fetch_request(
     group_id: &Str,
-    topics: Option<BTreeMap<Str, Vec<i32>>>,
+    topics: Option<SortedMap<Str, Vec<i32>>>,
     version: i16,
 ) -> OffsetFetchRequest {
     if version <= 7 {

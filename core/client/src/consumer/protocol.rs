@@ -1,6 +1,5 @@
 //! What members of a group tell each other through the coordinator, which does not read it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -10,6 +9,7 @@ use klamm_wire::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscript
 use klamm_wire::{Decoder, Message, Str};
 
 use super::assignor::{Assignor, Member};
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::types::TopicPartition;
 
 /// The protocol type of consumers, in contrast to Connect and others.
@@ -34,8 +34,8 @@ fn read_versioned<M: Message>(bytes: &Bytes) -> Option<M> {
     M::decode(&mut d, version.clamp(*M::VERSIONS.start(), *M::VERSIONS.end())).ok()
 }
 
-fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<Str, Vec<i32>> {
-    let mut topics: BTreeMap<Str, Vec<i32>> = BTreeMap::new();
+fn by_topic(partitions: &[TopicPartition]) -> SortedMap<Str, Vec<i32>> {
+    let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
     for partition in partitions {
         topics.entry(partition.topic.clone()).or_default().push(partition.partition);
     }
@@ -45,7 +45,7 @@ fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<Str, Vec<i32>> {
 /// What a member says about itself when it joins.
 pub(super) fn encode_subscription(
     assignor: Assignor,
-    topics: &BTreeSet<Str>,
+    topics: &SortedSet<Str>,
     owned: &[TopicPartition],
     generation: i32,
 ) -> Bytes {
@@ -91,9 +91,9 @@ pub(super) fn encode_assignment(partitions: &[TopicPartition]) -> Bytes {
 }
 
 /// What this member has got. No bytes mean no partitions; `None` if it is not an assignment.
-pub(crate) fn decode_assignment(bytes: &Bytes) -> Option<BTreeSet<TopicPartition>> {
+pub(crate) fn decode_assignment(bytes: &Bytes) -> Option<SortedSet<TopicPartition>> {
     if bytes.is_empty() {
-        return Some(BTreeSet::new());
+        return Some(SortedSet::new());
     }
     let read: ConsumerProtocolAssignment = read_versioned(bytes)?;
     let all = read.assigned_partitions.iter().flat_map(|assigned| {
@@ -148,7 +148,7 @@ mod tests {
     /// Goal: a leader reads what a member wrote, with the user data of the sticky strategy as well as without.
     #[test]
     fn a_subscription_survives_the_round_trip() {
-        let topics: BTreeSet<Str> = ["a".into(), "b".into()].into();
+        let topics: SortedSet<Str> = ["a".into(), "b".into()].into();
         for assignor in [Assignor::Range, Assignor::Sticky, Assignor::CooperativeSticky] {
             let bytes = encode_subscription(assignor, &topics, &owned(), 7);
             let member = decode_subscription(&"m".into(), None, &bytes).expect("our own bytes");
@@ -165,7 +165,7 @@ mod tests {
             Bytes::from_static(b"\0\x01\0\0\0\x01\0\x01t\0\0\0\x02\0\0\0\0\0\0\0\x02\xff\xff\xff\xff");
         let expected = [0, 2].map(|partition| TopicPartition { topic: "t".into(), partition });
         assert_eq!(decode_assignment(&bytes), Some(expected.into()));
-        assert_eq!(decode_assignment(&Bytes::new()), Some(BTreeSet::new()));
+        assert_eq!(decode_assignment(&Bytes::new()), Some(SortedSet::new()));
         assert_eq!(decode_assignment(&bytes.slice(..12)), None);
         let ours = encode_assignment(&owned());
         assert_eq!(decode_assignment(&ours), Some(owned().into_iter().collect()));

@@ -1,6 +1,6 @@
 //! What a consumer consumes: its partitions and how far it is in each.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use klamm_wire::Uuid;
@@ -8,6 +8,7 @@ use klamm_wire::Uuid;
 use super::{ConsumerRecord, OffsetReset, StartAt};
 use klamm_common::epochs::LeaderEpochs;
 use klamm_common::epochs::truncation_offset;
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::Timestamp;
 use klamm_common::types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
@@ -215,7 +216,7 @@ impl PartitionState {
 /// All partitions of a consumer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Partitions {
-    states: BTreeMap<TopicPartition, PartitionState>,
+    states: SortedMap<TopicPartition, PartitionState>,
     next_serial: u64,
     /// Where the last poll stopped, so that no partition is preferred.
     turn: Option<TopicPartition>,

@@ -16,7 +16,7 @@ mod identity;
 mod sender;
 mod transaction;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -27,6 +27,7 @@ use super::cluster::{Cluster, Note};
 use super::partitioner::{StickyPartitioner, partition_for_key};
 use super::{ClientEffect, ClientInput, ClientMachine, ErrorClass};
 use klamm_common::rng::Rng;
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
@@ -216,8 +217,8 @@ pub struct Producer {
     cluster: Cluster<Tag>,
     sticky: StickyPartitioner,
     identity: Identity,
-    waiting: BTreeMap<Str, VecDeque<Waiting>>,
-    partitions: BTreeMap<TopicPartition, PartitionQueue>,
+    waiting: SortedMap<Str, VecDeque<Waiting>>,
+    partitions: SortedMap<TopicPartition, PartitionQueue>,
     next_batch: u64,
     buffered_bytes: usize,
     /// With a `transactional.id`.
@@ -248,8 +249,8 @@ impl Producer {
             cluster,
             sticky: StickyPartitioner::default(),
             identity,
-            waiting: BTreeMap::new(),
-            partitions: BTreeMap::new(),
+            waiting: SortedMap::new(),
+            partitions: SortedMap::new(),
             next_batch: 0,
             buffered_bytes: 0,
             transaction,

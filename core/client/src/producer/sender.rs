@@ -1,6 +1,5 @@
 //! From batches to requests and from responses to outcomes.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -14,6 +13,7 @@ use super::{Acks, CONCURRENT_WAIT_MS, Effects, Producer, SendError, Tag};
 use crate::cluster::CurrentLeader;
 use crate::{ErrorClass, NodeRef};
 use klamm_common::flaw::Flaw;
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::TopicPartition;
 
@@ -37,7 +37,7 @@ impl Producer {
     /// Sends what is ready to every leader that can take it.
     pub(super) fn maybe_send(&mut self, now: Now, fx: &mut Effects) {
         let mut leaderless = false;
-        let mut leaders: BTreeMap<NodeRef, Vec<TopicPartition>> = BTreeMap::new();
+        let mut leaders: SortedMap<NodeRef, Vec<TopicPartition>> = SortedMap::new();
         let hurry = self.hurry();
         for (partition, queue) in &self.partitions {
             let Some(at) = queue.ready_at(&self.identity, &self.config, hurry) else { continue };
@@ -81,7 +81,7 @@ impl Producer {
         };
         let mut size = 0;
         let mut sent = Vec::new();
-        let mut topics: BTreeMap<Str, TopicProduceData> = BTreeMap::new();
+        let mut topics: SortedMap<Str, TopicProduceData> = SortedMap::new();
         let hurry = self.hurry();
         for partition in ready {
             let queue = self.partitions.get_mut(partition).expect("it was ready");

@@ -1,13 +1,12 @@
 //! Membership: the coordinator hears from the member in time, and says what it is to read.
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use klamm_wire::{ApiKey, ErrorCode, Str, Uuid};
 
 use super::{Closing, Effects, ShareConsumer, ShareError, Tag};
 use crate::cluster::Coordinated;
 use crate::{ErrorClass, Lane, NodeRef};
+use klamm_common::sorted::SortedSet;
 use klamm_common::time::{Now, Timestamp};
 
 /// In a heartbeat: the member joins, and leaves.
@@ -20,7 +19,7 @@ pub(super) struct Member {
     id: Str,
     epoch: i32,
     /// What it is to read.
-    pub(super) assigned: BTreeSet<(Uuid, i32)>,
+    pub(super) assigned: SortedSet<(Uuid, i32)>,
     in_flight: bool,
     failures: u32,
     heartbeat_at: Timestamp,
@@ -33,7 +32,7 @@ impl Member {
         Self {
             id,
             epoch: JOINS,
-            assigned: BTreeSet::new(),
+            assigned: SortedSet::new(),
             in_flight: false,
             failures: 0,
             heartbeat_at: Timestamp::default(),

@@ -8,7 +8,7 @@
 mod member;
 mod session;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use klamm_wire::batch::BatchError;
@@ -19,6 +19,7 @@ use super::cluster::{Cluster, Note};
 use super::consumer::ConsumerRecord;
 use super::{ClientEffect, ClientInput, ClientMachine, ClusterConfig, NodeRef};
 use klamm_common::rng::Rng;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
@@ -172,13 +173,13 @@ enum Closing {
 pub struct ShareConsumer {
     config: ShareConfig,
     cluster: Cluster<Tag>,
-    topics: BTreeSet<Str>,
+    topics: SortedSet<Str>,
     member: Member,
-    sessions: BTreeMap<NodeRef, Session>,
+    sessions: SortedMap<NodeRef, Session>,
     /// Locked for this member, and not handed out yet.
     buffered: VecDeque<(NodeRef, SharedRecord)>,
     /// Handed out, and not decided about; by whom they were given.
-    undecided: BTreeMap<(TopicPartition, Offset), NodeRef>,
+    undecided: SortedMap<(TopicPartition, Offset), NodeRef>,
     poll: Option<PendingPoll>,
     closing: Closing,
 }
@@ -191,11 +192,11 @@ impl ShareConsumer {
         Self {
             config,
             cluster,
-            topics: BTreeSet::new(),
+            topics: SortedSet::new(),
             member,
-            sessions: BTreeMap::new(),
+            sessions: SortedMap::new(),
             buffered: VecDeque::new(),
-            undecided: BTreeMap::new(),
+            undecided: SortedMap::new(),
             poll: None,
             closing: Closing::No,
         }
@@ -204,8 +205,8 @@ impl ShareConsumer {
     fn on_command(&mut self, now: Now, command: ShareCommand, fx: &mut Effects) {
         match command {
             ShareCommand::Subscribe(topics) => {
-                self.cluster.set_topics(topics.clone());
-                self.topics = topics;
+                self.cluster.set_topics(topics.iter().cloned().collect());
+                self.topics = topics.into_iter().collect();
                 self.member.speak_up(now);
             }
             ShareCommand::Poll { max_records, timeout_ms } => {

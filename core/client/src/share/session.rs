@@ -1,6 +1,5 @@
 //! Share sessions: what a member has with each leader. A request brings records, and takes decisions about those before.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -22,6 +21,7 @@ use super::{
 use crate::cluster::CurrentLeader;
 use crate::consumer::read_all;
 use crate::{ClientEffect, ErrorClass, NodeRef};
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
@@ -47,7 +47,7 @@ impl Decision {
 /// First and last offset, and what becomes of them.
 type Range = (Offset, Offset, i8);
 /// What was decided, by partition.
-type Decided = BTreeMap<TopicPartition, Vec<Range>>;
+type Decided = SortedMap<TopicPartition, Vec<Range>>;
 
 /// What a request to a leader was for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ pub(super) struct Session {
     /// Of the next request.
     epoch: i32,
     /// What it brings records of.
-    partitions: BTreeSet<TopicPartition>,
+    partitions: SortedSet<TopicPartition>,
     /// Not told yet.
     decided: Decided,
     in_flight: bool,
@@ -70,7 +70,7 @@ pub(super) struct Session {
     retry_at: Timestamp,
 }
 
-type ByLeader = BTreeMap<NodeRef, BTreeSet<TopicPartition>>;
+type ByLeader = SortedMap<NodeRef, SortedSet<TopicPartition>>;
 
 impl ShareConsumer {
     pub(super) fn decide(
@@ -147,7 +147,7 @@ impl ShareConsumer {
         idle.filter_map(|(node, it)| self.cluster.can_send_at(node, it.retry_at, usize::MAX)).min()
     }
 
-    fn ask(&mut self, now: Now, node: &NodeRef, wanted: Option<BTreeSet<TopicPartition>>, fx: &mut Effects) {
+    fn ask(&mut self, now: Now, node: &NodeRef, wanted: Option<SortedSet<TopicPartition>>, fx: &mut Effects) {
         let closes = self.closing != Closing::No;
         let key = if wanted.is_some() { ApiKey::ShareFetch } else { ApiKey::ShareAcknowledge };
         let Some(version) = self.cluster.version(node, key, i16::MAX) else {
@@ -184,14 +184,14 @@ impl ShareConsumer {
         node: &NodeRef,
         epoch: i32,
         decided: &Decided,
-        wanted: BTreeSet<TopicPartition>,
+        wanted: SortedSet<TopicPartition>,
     ) -> Request {
         let session = self.sessions.get_mut(node).expect("it is there");
         let before = core::mem::replace(&mut session.partitions, wanted.clone());
-        let named: BTreeSet<&TopicPartition> = wanted.difference(&before).chain(decided.keys()).collect();
+        let named: SortedSet<&TopicPartition> = wanted.difference(&before).chain(decided.keys()).collect();
         // Whatever a request names belongs to the session from then on.
         let gone = before.iter().chain(decided.keys()).filter(|name| !wanted.contains(name));
-        let gone: BTreeSet<&TopicPartition> = gone.collect();
+        let gone: SortedSet<&TopicPartition> = gone.collect();
         let batch = |(first_offset, last_offset, kind): &Range| AcknowledgementBatch {
             first_offset: *first_offset,
             last_offset: *last_offset,
@@ -309,7 +309,7 @@ impl ShareConsumer {
         if !self.on_answered(now, node, &mut asked, response.error_code, fx) {
             return;
         }
-        let mut codes = BTreeMap::new();
+        let mut codes = SortedMap::new();
         for topic in &response.responses {
             let Some(name) = self.topic_name(topic.topic_id) else { continue };
             codes.extend(
@@ -334,7 +334,7 @@ impl ShareConsumer {
         for at in &response.node_endpoints {
             self.cluster.learn_broker(at.node_id, &at.host, at.port, at.rack.as_ref());
         }
-        let mut codes = BTreeMap::new();
+        let mut codes = SortedMap::new();
         let mut has_failed = false;
         for topic in &response.responses {
             let Some(topic_name) = self.topic_name(topic.topic_id) else { continue };

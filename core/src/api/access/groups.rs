@@ -1,6 +1,5 @@
 //! Groups of every protocol, and their offsets.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::*;
@@ -8,6 +7,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use super::{Gate, Stop, message};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
+use crate::sorted::SortedSet;
 use crate::types::is_internal_topic;
 
 /// `CoordinatorType`.
@@ -66,8 +66,8 @@ pub(in crate::api) fn streams_member(gate: &mut Gate<'_>, request: &mut Request)
     let Request::StreamsGroupHeartbeat(request) = request else { unreachable!("by its row") };
     gate.group(Operation::Read, &request.group_id)?;
     let Some(topology) = &request.topology else { return Ok(()) };
-    let mut own = BTreeSet::new();
-    let mut all = BTreeSet::new();
+    let mut own = SortedSet::new();
+    let mut all = SortedSet::new();
     for part in &topology.subtopologies {
         own.extend(
             part.repartition_source_topics.iter().chain(&part.state_changelog_topics).map(|it| &it.name),

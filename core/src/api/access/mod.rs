@@ -13,8 +13,6 @@ mod refusals;
 mod topics;
 mod transactions;
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::messages::{self, Response};
 use klamm_wire::{ErrorCode, Str, Uuid};
 
@@ -23,6 +21,7 @@ use crate::connection::Call;
 use crate::edge::{Effects, ListenerKind};
 use crate::node::{FilteredRequest, Node};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
+use crate::sorted::SortedSet;
 
 pub(super) use groups::*;
 pub(super) use refusals::refuse;
@@ -57,7 +56,7 @@ pub(super) struct Gate<'a> {
     /// What the API's row says.
     needs: &'static [Need],
     refused: Option<Response>,
-    unnamed: BTreeSet<Str>,
+    unnamed: SortedSet<Str>,
 }
 
 impl Gate<'_> {
@@ -148,7 +147,7 @@ pub(super) fn ask(
     if !node.has_access_control(call) {
         return None;
     }
-    let mut gate = Gate { node, fx, call, needs: row.needs, refused: None, unnamed: BTreeSet::new() };
+    let mut gate = Gate { node, fx, call, needs: row.needs, refused: None, unnamed: SortedSet::new() };
     match (row.check)(&mut gate, request) {
         Ok(()) => {
             let Gate { refused, unnamed, .. } = gate;

@@ -2,7 +2,6 @@
 //!
 //! Kafka: `AbstractRequest.getErrorResponse`.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -11,6 +10,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::message;
 use crate::connection::refused_envelope;
+use crate::sorted::SortedSet;
 
 /// The answer to a request that is refused as a whole.
 ///
@@ -154,7 +154,7 @@ fn in_parts(request: &Request, version: i16, error_code: ErrorCode) -> Response 
         }
         R::AlterUserScramCredentials(request) => {
             let deleted = request.deletions.iter().map(|user| &user.name);
-            let users: BTreeSet<&Str> =
+            let users: SortedSet<&Str> =
                 deleted.chain(request.upsertions.iter().map(|user| &user.name)).collect();
             let result =
                 |user: &Str| alter_user_scram_credentials_response::AlterUserScramCredentialsResult {

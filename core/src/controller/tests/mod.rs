@@ -9,8 +9,6 @@ mod partition_change;
 mod reassignment;
 mod unclean_shutdown;
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::Uuid;
 use klamm_wire::messages::alter_configs_request::{
     AlterConfigsResource as Replaced, AlterableConfig as Given,
@@ -31,6 +29,7 @@ use crate::event::Event;
 use crate::image::{BROKER_RESOURCE, Resource, TOPIC_RESOURCE};
 use crate::log::TailMemory;
 use crate::rng::Rng;
+use crate::sorted::SortedSet;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timers;
 use crate::types::{BrokerId, OFFSETS_TOPIC, TRANSACTION_TOPIC};
@@ -224,7 +223,7 @@ fn defaults_are_filled_in_and_validate_only_writes_nothing() {
     );
     assert!(result.topic_id.is_zero() && world.end() == end && world.image().topic("t").is_none());
     world.create_all(vec![topic("t", -1, -1)], false);
-    let leaders: BTreeSet<_> = world.partitions("t").into_iter().map(|(_, leader, _)| leader).collect();
+    let leaders: SortedSet<_> = world.partitions("t").into_iter().map(|(_, leader, _)| leader).collect();
     assert_eq!(leaders.len(), 2, "leaders are spread");
 }
 

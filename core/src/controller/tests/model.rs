@@ -6,7 +6,6 @@
 //! logs or its disk, or not reach the controller. Nothing is synced before it counts: what is promised is promised by
 //! replicas alone.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 
@@ -18,6 +17,7 @@ use klamm_wire::messages::assign_replicas_to_dirs_request::{
 use super::*;
 use crate::flaw::Flaw;
 use crate::image::{LeaderRecovery, PartitionState};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::TopicIdPartition;
 
 const BROKERS: [BrokerId; 4] = [1, 2, 3, 4];
@@ -34,7 +34,7 @@ struct Lead {
     state: PartitionState,
     min_isr: usize,
     /// End of each follower's log, and the epoch it fetched with.
-    followers: BTreeMap<BrokerId, (usize, Offset)>,
+    followers: SortedMap<BrokerId, (usize, Offset)>,
     /// Proposed and not answered.
     pending: Option<Vec<BrokerId>>,
 }
@@ -51,19 +51,19 @@ struct Broker {
     previous: Offset,
     /// Names the disk; a new disk has another number.
     disk: u8,
-    logs: BTreeMap<i32, Vec<u32>>,
+    logs: SortedMap<i32, Vec<u32>>,
     view: Option<MetadataImage>,
-    leads: BTreeMap<i32, Lead>,
+    leads: SortedMap<i32, Lead>,
 }
 
 struct Model {
     world: World,
     rng: Rng,
-    brokers: BTreeMap<BrokerId, Broker>,
+    brokers: SortedMap<BrokerId, Broker>,
     /// By partition: everything that was ever committed and not given up.
     committed: Vec<Vec<u32>>,
     /// By partition: who has restarted uncleanly since it was last in sync.
-    unclean: Vec<BTreeSet<BrokerId>>,
+    unclean: Vec<SortedSet<BrokerId>>,
     /// By partition: the smallest ISR that was ever enough.
     enough: Vec<usize>,
     /// By partition: the leader epoch of the newest unclean election.
@@ -73,7 +73,7 @@ struct Model {
     slow: Vec<AlterPartitionRequest>,
     next_write: u32,
     /// What has been reached, so that a run that does nothing is noticed.
-    seen: BTreeMap<&'static str, usize>,
+    seen: SortedMap<&'static str, usize>,
 }
 
 /// Why a run has failed.
@@ -90,13 +90,13 @@ impl Model {
             world,
             brokers: BROKERS.into_iter().map(|id| (id, Broker::default())).collect(),
             committed: vec![Vec::new(); 2],
-            unclean: vec![BTreeSet::new(); 2],
+            unclean: vec![SortedSet::new(); 2],
             enough: vec![usize::try_from(min_isr).expect("small"); 2],
             given_up: vec![0; 2],
             proposals: Vec::new(),
             slow: Vec::new(),
             next_write: 0,
-            seen: BTreeMap::new(),
+            seen: SortedMap::new(),
             rng,
         };
         for id in BROKERS {
@@ -354,7 +354,7 @@ impl Model {
             high_watermark: 0,
             state: state.clone(),
             min_isr: usize::MAX,
-            followers: BTreeMap::new(),
+            followers: SortedMap::new(),
             pending: None,
         };
         self.broker(id).leads.insert(partition, lead);
@@ -632,7 +632,7 @@ fn common(one: &[u32], other: &[u32]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
 }
 
-fn run(seed: u64, flaw: Option<Flaw>) -> Result<BTreeMap<&'static str, usize>, Broken> {
+fn run(seed: u64, flaw: Option<Flaw>) -> Result<SortedMap<&'static str, usize>, Broken> {
     let mut model = Model::new(seed, flaw);
     for step in 0..STEPS {
         model.step().map_err(|broken| format!("seed {seed}, step {step}: {broken}"))?;
@@ -645,7 +645,7 @@ fn run(seed: u64, flaw: Option<Flaw>) -> Result<BTreeMap<&'static str, usize>, B
 /// of brokers around the real controller. Source: KIP-966.
 #[test]
 fn a_leader_holds_everything_that_was_committed() {
-    let mut seen: BTreeMap<&'static str, usize> = BTreeMap::new();
+    let mut seen: SortedMap<&'static str, usize> = SortedMap::new();
     for seed in 0..60 {
         let reached = run(seed, None).unwrap_or_else(|broken| panic!("{broken}"));
         reached.into_iter().for_each(|(what, times)| *seen.entry(what).or_default() += times);

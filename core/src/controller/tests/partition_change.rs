@@ -1,12 +1,11 @@
 //! The rules of a change, tried in every small state.
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::metadata_records::RegisterBrokerRecord;
 
 use super::super::partition_change::{Election, PartitionChange, Rules};
 use super::*;
 use crate::image::{LeaderRecovery, PartitionState};
+use crate::sorted::SortedSet;
 use crate::types::TopicIdPartition;
 
 const AT: TopicIdPartition = TopicIdPartition { topic_id: Uuid([1; 16]), partition: 0 };
@@ -105,7 +104,7 @@ impl Tried<'_> {
     }
 
     /// Who surely holds everything: members of the ISR, or below `min.insync.replicas` who was in sync or eligible.
-    fn safe(&self) -> BTreeSet<BrokerId> {
+    fn safe(&self) -> SortedSet<BrokerId> {
         let eligible = self.before.isr.iter().chain(&self.before.elr).copied();
         let below = self.rules.elr && self.proposed.len() < self.rules.min_isr;
         let eligible = eligible.filter(|id| below && !self.lost(*id));
@@ -113,7 +112,7 @@ impl Tried<'_> {
     }
 
     /// Who may lead cleanly: somebody who is in sync, or if nobody is, somebody eligible.
-    fn members(&self) -> BTreeSet<BrokerId> {
+    fn members(&self) -> SortedSet<BrokerId> {
         if self.proposed.is_empty() { self.safe() } else { self.proposed.iter().copied().collect() }
     }
 

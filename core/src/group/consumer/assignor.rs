@@ -6,13 +6,13 @@
 //!
 //! Source: KIP-848. Kafka: `UniformAssignor`, `RangeAssignor`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
 use klamm_wire::{Str, Uuid};
 
 use super::Assignment;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// A member to be given partitions.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) id: &'a Str,
     pub(crate) instance_id: Option<&'a Str>,
     /// Topics that it subscribes to and that exist.
-    pub(crate) topics: BTreeSet<Uuid>,
+    pub(crate) topics: SortedSet<Uuid>,
     /// Its target so far.
     pub(crate) before: Option<&'a Assignment>,
 }
@@ -29,7 +29,7 @@ pub(crate) struct Candidate<'a> {
 /// order. `topics` says how many partitions there are; a topic that nobody subscribes to is given to nobody.
 pub(super) fn assign(
     name: &str,
-    topics: &BTreeMap<Uuid, i32>,
+    topics: &SortedMap<Uuid, i32>,
     candidates: &[Candidate<'_>],
 ) -> Vec<Assignment> {
     match name {
@@ -43,7 +43,7 @@ fn subscribers(topic: Uuid, candidates: &[Candidate<'_>]) -> Vec<usize> {
     (0..candidates.len()).filter(|index| candidates[*index].topics.contains(&topic)).collect()
 }
 
-fn range(topics: &BTreeMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
+fn range(topics: &SortedMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
     let mut given = vec![Assignment::new(); candidates.len()];
     for (topic, partitions) in topics {
         let mut members = subscribers(*topic, candidates);
@@ -70,12 +70,12 @@ struct Spread {
     /// How many partitions each candidate has.
     loads: Vec<usize>,
     /// Who has each partition of a topic.
-    owners: BTreeMap<Uuid, Vec<Option<usize>>>,
+    owners: SortedMap<Uuid, Vec<Option<usize>>>,
 }
 
 impl Spread {
     /// Everybody keeps what it had, as far as it still may.
-    fn kept(topics: &BTreeMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Self {
+    fn kept(topics: &SortedMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Self {
         let nobody = |partitions: &i32| vec![None; usize::try_from(*partitions).unwrap_or(0)];
         let owners = topics.iter().map(|(topic, partitions)| (*topic, nobody(partitions)));
         let mut spread = Self { loads: vec![0; candidates.len()], owners: owners.collect() };
@@ -136,7 +136,7 @@ impl Spread {
 
 /// Even in this sense: no partition could be moved to another subscriber of its topic and make two loads more equal.
 /// Where all subscribe to the same topics, that means that any two have equally many, give or take one.
-pub(crate) fn uniform(topics: &BTreeMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
+pub(crate) fn uniform(topics: &SortedMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
     let mut spread = Spread::kept(topics, candidates);
     let mut by_choice: Vec<(Uuid, Vec<usize>)> =
         topics.keys().map(|topic| (*topic, subscribers(*topic, candidates))).collect();

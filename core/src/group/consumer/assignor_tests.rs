@@ -1,6 +1,5 @@
 //! The assignors against what they promise, on many drawn groups.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -10,19 +9,20 @@ use klamm_wire::{Str, Uuid};
 use super::Assignment;
 use super::assignor::{Candidate, assign};
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// A member of a drawn group.
 #[derive(Clone, Debug)]
 struct Drawn {
     id: Str,
     instance: Option<Str>,
-    topics: BTreeSet<Uuid>,
+    topics: SortedSet<Uuid>,
     target: Assignment,
 }
 
 struct World {
     rng: Rng,
-    topics: BTreeMap<Uuid, i32>,
+    topics: SortedMap<Uuid, i32>,
     members: Vec<Drawn>,
     names: u64,
     all_alike: bool,
@@ -43,7 +43,7 @@ impl World {
     }
 
     fn add(&mut self) {
-        let mut topics: BTreeSet<Uuid> = self.topics.keys().copied().collect();
+        let mut topics: SortedSet<Uuid> = self.topics.keys().copied().collect();
         if !self.all_alike {
             topics.retain(|_| self.rng.below(3) > 0);
         }
@@ -74,7 +74,7 @@ impl World {
 
     /// Every partition of a topic with subscribers is with one of them, and nothing else is with anybody.
     fn check_complete(&self) {
-        let mut owned = BTreeMap::new();
+        let mut owned = SortedMap::new();
         for (place, member) in self.members.iter().enumerate() {
             for (topic, partitions) in &member.target {
                 assert!(!partitions.is_empty() && member.topics.contains(topic), "{member:?}");
@@ -90,7 +90,7 @@ impl World {
     }
 
     fn load(member: &Drawn) -> usize {
-        member.target.values().map(BTreeSet::len).sum()
+        member.target.values().map(SortedSet::len).sum()
     }
 
     /// No partition could go to another subscriber and make two loads more even.
@@ -192,7 +192,7 @@ fn uniform_is_sticky() {
 fn range_gives_ranges_in_the_order_of_members() {
     let topic = Uuid([1; 16]);
     let other = Uuid([2; 16]);
-    let topics = BTreeMap::from([(topic, 5), (other, 2)]);
+    let topics = SortedMap::from([(topic, 5), (other, 2)]);
     let ids: Vec<Str> = vec!["b".into(), "a".into(), "z".into()];
     let instance: Str = "i".into();
     let candidates: Vec<Candidate<'_>> = ids
@@ -206,9 +206,9 @@ fn range_gives_ranges_in_the_order_of_members() {
         .collect();
     let given = assign("range", &topics, &candidates);
     let of = |place: usize, topic: Uuid| given[place].get(&topic).cloned().unwrap_or_default();
-    assert_eq!(of(2, topic), BTreeSet::from([0, 1]), "the static member is first");
-    assert_eq!(of(1, topic), BTreeSet::from([2, 3]));
-    assert_eq!(of(0, topic), BTreeSet::from([4]));
+    assert_eq!(of(2, topic), SortedSet::from([0, 1]), "the static member is first");
+    assert_eq!(of(1, topic), SortedSet::from([2, 3]));
+    assert_eq!(of(0, topic), SortedSet::from([4]));
     assert_eq!((of(2, other), of(1, other), of(0, other)), ([0].into(), [1].into(), [].into()));
     assert!(!given[0].contains_key(&other), "who gets nothing of a topic is not told of it");
 }

@@ -11,7 +11,6 @@
 //!
 //! Source: KIP-848. Kafka: `GroupMetadataManager.convertToConsumerGroup`, `convertToClassicGroup`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -26,6 +25,7 @@ use crate::group::classic::{CONSUMER, Group, Member as ClassicMember, Phase};
 use crate::group::draft::Refusal;
 use crate::group::records::{ClassicGroup, Record};
 use crate::group::subscription;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::timer::Timer;
 
 /// Assignors that clients come with. What they put beside an assignment follows from it, and is not missed.
@@ -100,11 +100,11 @@ impl ConsumerTurn<'_, '_> {
 
     /// What members of a cooperative group said that they own when they joined, and nobody was given: they may be at work on it
     /// still, and join again when they are done. Kafka gives it to others at once.
-    fn unrevoked(&self, group: &Group, members: &[(Str, Subscription, Held)]) -> BTreeMap<Str, Held> {
+    fn unrevoked(&self, group: &Group, members: &[(Str, Subscription, Held)]) -> SortedMap<Str, Held> {
         let held = members.iter().flat_map(|(.., held)| held);
-        let mut taken: BTreeSet<(Uuid, i32)> =
+        let mut taken: SortedSet<(Uuid, i32)> =
             held.flat_map(|(topic, it)| it.keys().map(|partition| (*topic, *partition))).collect();
-        let mut revoking: BTreeMap<Str, Held> = BTreeMap::new();
+        let mut revoking: SortedMap<Str, Held> = SortedMap::new();
         for (id, member) in &group.members {
             let said = metadata(group, member).and_then(|metadata| subscription::subscription(&metadata));
             for owned in said.into_iter().flat_map(|said| said.owned_partitions) {
@@ -125,7 +125,7 @@ impl ConsumerTurn<'_, '_> {
         let is_held = |topic: &Uuid, partition: &i32| {
             members.iter().any(|(.., held)| held.get(topic).is_some_and(|it| it.contains_key(partition)))
         };
-        let names: BTreeSet<&Str> = members.iter().flat_map(|(_, wants, _)| &wants.topics).collect();
+        let names: SortedSet<&Str> = members.iter().flat_map(|(_, wants, _)| &wants.topics).collect();
         let mut topics = names.into_iter().filter_map(|name| self.cx.image.topic(name));
         topics.any(|topic| topic.partitions.keys().any(|partition| !is_held(&topic.id, partition)))
     }
@@ -147,7 +147,7 @@ impl ConsumerTurn<'_, '_> {
         let topics = assignment.assigned_partitions.into_iter().filter(|topic| !topic.partitions.is_empty());
         let held = topics.filter_map(|topic| {
             let partitions = topic.partitions.into_iter().map(|partition| (partition, record.generation));
-            Some((self.cx.image.topic(&topic.topic)?.id, partitions.collect::<BTreeMap<i32, i32>>()))
+            Some((self.cx.image.topic(&topic.topic)?.id, partitions.collect::<SortedMap<i32, i32>>()))
         });
         Some(held.collect())
     }
@@ -203,7 +203,7 @@ impl ConsumerTurn<'_, '_> {
         let protocol = group.select_protocol();
         for (id, member) in &mut group.members {
             // What it still has to revoke, it still holds.
-            let mut held: BTreeMap<_, BTreeSet<i32>> = BTreeMap::new();
+            let mut held: SortedMap<_, SortedSet<i32>> = SortedMap::new();
             for (topic, partition) in self.group.members[id].current.held() {
                 held.entry(topic).or_default().insert(partition);
             }

@@ -1,6 +1,5 @@
 //! ConsumerGroupHeartbeat: a member joins, goes on, or leaves.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -22,6 +21,7 @@ use crate::group::draft::Refusal;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft, nothing};
 use crate::security::acl::Asker;
+use crate::sorted::SortedMap;
 
 /// First version whose members make their ids themselves (KIP-1082), and may subscribe by a regular expression.
 const MAKES_OWN_ID: i16 = 1;
@@ -447,7 +447,7 @@ fn is_subset(owned: Option<&[TopicPartitions]>, assigned: &Held) -> bool {
 
 /// An assignment as members are told it.
 fn told(held: &Held) -> Assignment {
-    let topic = |(topic_id, partitions): (&klamm_wire::Uuid, &BTreeMap<i32, i32>)| {
+    let topic = |(topic_id, partitions): (&klamm_wire::Uuid, &SortedMap<i32, i32>)| {
         consumer_group_heartbeat_response::TopicPartitions {
             topic_id: *topic_id,
             partitions: partitions.keys().copied().collect(),

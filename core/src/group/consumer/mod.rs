@@ -38,13 +38,13 @@ mod records;
 mod target;
 mod turn;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::{Str, Uuid};
 
 use crate::config::GroupConfig;
 use crate::group::classic::Protocol;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::Offset;
 
 pub(crate) use admin::{DescribeConsumers, undescribed_consumers};
@@ -62,9 +62,9 @@ const LEAVES: i32 = -1;
 const LEAVES_FOR_NOW: i32 = -2;
 
 /// Partitions by topic.
-pub(crate) type Assignment = BTreeMap<Uuid, BTreeSet<i32>>;
+pub(crate) type Assignment = SortedMap<Uuid, SortedSet<i32>>;
 /// Partitions that a member holds by topic, each with the epoch in which it got it.
-pub(crate) type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
+pub(crate) type Held = SortedMap<Uuid, SortedMap<i32, i32>>;
 
 /// What the records of a group add up to. See the module for what holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -77,15 +77,15 @@ pub(crate) struct ConsumerGroup {
     pub(crate) assignment_epoch: i32,
     /// Wall clock at which the targets were computed, in milliseconds.
     pub(crate) assignment_timestamp: Option<i64>,
-    pub(crate) members: BTreeMap<Str, Member>,
+    pub(crate) members: SortedMap<Str, Member>,
     /// What each member should get to; who is not here should get nothing.
-    targets: BTreeMap<Str, Assignment>,
+    targets: SortedMap<Str, Assignment>,
     /// Regular expressions of members, and the topics they stand for.
-    regexes: BTreeMap<Str, Resolved>,
+    regexes: SortedMap<Str, Resolved>,
     /// Member ids by instance id.
-    instances: BTreeMap<Str, Str>,
+    instances: SortedMap<Str, Str>,
     /// Who holds a partition. Follows from what the members hold.
-    holders: BTreeMap<(Uuid, i32), Str>,
+    holders: SortedMap<(Uuid, i32), Str>,
 }
 
 /// A member: what it wants, and how far it is.
@@ -103,7 +103,7 @@ pub(crate) struct Subscription {
     pub(crate) rack_id: Option<Str>,
     pub(crate) client_id: Str,
     pub(crate) client_host: Str,
-    pub(crate) topics: BTreeSet<Str>,
+    pub(crate) topics: SortedSet<Str>,
     /// Further topics, those that match; never empty.
     pub(crate) regex: Option<Str>,
     /// How long it may take to give partitions up, in milliseconds.
@@ -161,7 +161,7 @@ impl Member {
 /// What a regular expression stands for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Resolved {
-    pub(crate) topics: BTreeSet<Str>,
+    pub(crate) topics: SortedSet<Str>,
     /// Offset of the metadata log at which the topics were looked at.
     pub(crate) version: Offset,
     /// Wall clock of that, in milliseconds.

@@ -4,7 +4,6 @@
 //! the length of a name, and compiling memory within a bound, so that no member can keep the broker busy.
 
 use alloc::borrow::ToOwned as _;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
@@ -12,6 +11,7 @@ use klamm_wire::Str;
 use regex::bytes::{Regex, RegexBuilder};
 
 use crate::image::MetadataImage;
+use crate::sorted::SortedSet;
 
 /// The most a compiled expression may take, in bytes.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
@@ -54,8 +54,8 @@ fn build(pattern: &str, unicode: bool) -> Result<Regex, regex::Error> {
 }
 
 /// The topics there are whose names match; none for a text that is no expression.
-pub(super) fn matching(pattern: &str, image: &MetadataImage) -> BTreeSet<Str> {
-    let Some(regex) = compile(pattern) else { return BTreeSet::new() };
+pub(super) fn matching(pattern: &str, image: &MetadataImage) -> SortedSet<Str> {
+    let Some(regex) = compile(pattern) else { return SortedSet::new() };
     let names = image.topics().map(|topic| &topic.name);
     names.filter(|name| regex.is_match(name.as_bytes())).cloned().collect()
 }

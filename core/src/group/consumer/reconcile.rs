@@ -11,12 +11,11 @@
 //!
 //! Source: KIP-848. Kafka: `CurrentAssignmentBuilder`.
 
-use alloc::collections::BTreeSet;
-
 use klamm_wire::Uuid;
 use klamm_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 
 use super::{Assignment, Current, Held, State, take};
+use crate::sorted::SortedSet;
 
 /// Where a member is to get to, and what stands in its way.
 pub(super) struct Goal<'a> {
@@ -25,7 +24,7 @@ pub(super) struct Goal<'a> {
     /// `None` for a member without a target, which is to hold nothing.
     pub(super) target: Option<&'a Assignment>,
     /// The topics of its subscription that there are.
-    pub(super) subscribed: &'a BTreeSet<Uuid>,
+    pub(super) subscribed: &'a SortedSet<Uuid>,
     /// Whether a partition is held by nobody else.
     pub(super) is_free: &'a dyn Fn(Uuid, i32) -> bool,
     /// What the member says it owns; `None` if it does not say.

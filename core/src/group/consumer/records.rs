@@ -1,6 +1,5 @@
 //! The records of a consumer group, in Kafka's formats.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::group_records::consumer_group_current_member_assignment_value::TopicPartitions;
@@ -19,6 +18,7 @@ use klamm_wire::{Str, Uuid};
 
 use super::{Assignment, Classic, Current, Held, Resolved, State, Subscription};
 use crate::group::classic::Protocol;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// One change of a consumer group. `None` stands for a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -154,7 +154,7 @@ impl Change {
     }
 }
 
-fn target_topic((topic_id, partitions): (&Uuid, &alloc::collections::BTreeSet<i32>)) -> TopicPartition {
+fn target_topic((topic_id, partitions): (&Uuid, &SortedSet<i32>)) -> TopicPartition {
     TopicPartition { topic_id: *topic_id, partitions: partitions.iter().copied().collect() }
 }
 
@@ -208,7 +208,7 @@ impl From<ConsumerGroupMemberMetadataValue> for Subscription {
 }
 
 fn held_topics(held: &Held) -> Vec<TopicPartitions> {
-    let topic = |(topic_id, partitions): (&Uuid, &BTreeMap<i32, i32>)| TopicPartitions {
+    let topic = |(topic_id, partitions): (&Uuid, &SortedMap<i32, i32>)| TopicPartitions {
         topic_id: *topic_id,
         partitions: partitions.keys().copied().collect(),
         assignment_epochs: Some(partitions.values().copied().collect()),

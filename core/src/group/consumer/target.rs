@@ -1,6 +1,5 @@
 //! What a group subscribes to, and the target that follows from it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::{Str, Uuid};
@@ -9,17 +8,18 @@ use super::assignor::{self, Candidate};
 use super::{Assignment, ConsumerGroup, Subscription};
 use crate::group::fingerprint::Fingerprint;
 use crate::image::{MetadataImage, Topic};
+use crate::sorted::{SortedMap, SortedSet};
 
 impl ConsumerGroup {
     /// The topics there are that a member subscribes to, by name or by its regular expression.
-    pub(super) fn topics_of(&self, image: &MetadataImage, subscription: &Subscription) -> BTreeSet<Uuid> {
+    pub(super) fn topics_of(&self, image: &MetadataImage, subscription: &Subscription) -> SortedSet<Uuid> {
         let resolved = subscription.regex.as_ref().and_then(|pattern| self.regexes.get(pattern));
         let names = subscription.topics.iter().chain(resolved.into_iter().flat_map(|it| &it.topics));
         names.filter_map(|name| Some(image.topic(name)?.id)).collect()
     }
 
     /// Every topic there is that any member subscribes to.
-    pub(crate) fn subscribed<'a>(&self, image: &'a MetadataImage) -> BTreeMap<Uuid, &'a Topic> {
+    pub(crate) fn subscribed<'a>(&self, image: &'a MetadataImage) -> SortedMap<Uuid, &'a Topic> {
         let topics = self.members.values().flat_map(|member| self.topics_of(image, &member.subscription));
         topics.filter_map(|id| Some((id, image.topic_by_id(id)?))).collect()
     }
@@ -46,7 +46,7 @@ impl ConsumerGroup {
     /// What each member should get to, as things are now.
     pub(super) fn compute_targets(&self, image: &MetadataImage, assignors: &[Str]) -> Vec<(Str, Assignment)> {
         let topics = self.subscribed(image).into_iter();
-        let topics: BTreeMap<Uuid, i32> = topics
+        let topics: SortedMap<Uuid, i32> = topics
             .map(|(id, topic)| (id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))
             .collect();
         let mut candidates = Vec::with_capacity(self.members.len());

@@ -1,7 +1,6 @@
 //! One command at work on one consumer group: what it decides, and when something has to happen next.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::Str;
@@ -15,6 +14,7 @@ use crate::group::classic::Group;
 use crate::group::draft::{Draft, Refusal};
 use crate::group::records::Record;
 use crate::security::acl::{Asker, Operation, ResourceType};
+use crate::sorted::SortedSet;
 use crate::timer::Timer;
 
 /// A command at work. The group is copied when the first change is made; a heartbeat of a member that has
@@ -166,7 +166,7 @@ impl<'a, 'c> ConsumerTurn<'a, 'c> {
     pub(super) fn resolve_all(&mut self) {
         let members = self.group.members.values();
         // Most members of a group have the same one.
-        let patterns: BTreeSet<Str> =
+        let patterns: SortedSet<Str> =
             members.filter_map(|member| member.subscription.regex.clone()).collect();
         for pattern in patterns {
             self.resolve(&pattern);
@@ -189,7 +189,7 @@ impl<'a, 'c> ConsumerTurn<'a, 'c> {
     /// Leaves out topics that the one who is heard may not see. A member of the classic protocol brings no new ones.
     ///
     /// Kafka: `TopicRegexResolver`.
-    fn hide(&self, pattern: &Str, topics: &mut BTreeSet<Str>) {
+    fn hide(&self, pattern: &Str, topics: &mut SortedSet<Str>) {
         let Some(authorizer) = &self.cx.config.authorizer else { return };
         let known = self.group.regexes.get(pattern);
         topics.retain(|topic| match &self.asker {

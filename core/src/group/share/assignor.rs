@@ -5,20 +5,20 @@
 //!
 //! Source: KIP-932. Kafka: `SimpleAssignor`, which counts on the same and differs in who moves.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::Uuid;
 
 use crate::group::consumer::{Assignment, Candidate, uniform};
+use crate::sorted::SortedMap;
 
 /// The name that descriptions have.
 pub(super) const NAME: &str = "simple";
 
 /// An assignment per candidate, in their order. `topics` says how many partitions there are.
-pub(super) fn assign(topics: &BTreeMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
+pub(super) fn assign(topics: &SortedMap<Uuid, i32>, candidates: &[Candidate<'_>]) -> Vec<Assignment> {
     let mut given = uniform(topics, candidates);
-    let mut members: BTreeMap<(Uuid, i32), usize> = BTreeMap::new();
+    let mut members: SortedMap<(Uuid, i32), usize> = SortedMap::new();
     for (topic, partitions) in given.iter().flatten() {
         partitions.iter().for_each(|partition| *members.entry((*topic, *partition)).or_default() += 1);
     }
@@ -43,7 +43,7 @@ pub(super) fn assign(topics: &BTreeMap<Uuid, i32>, candidates: &[Candidate<'_>])
 #[cfg(test)]
 mod tests {
     use super::*;
-    use alloc::collections::BTreeSet;
+    use crate::sorted::SortedSet;
     use klamm_wire::Str;
 
     const TOPIC: Uuid = Uuid([7; 16]);
@@ -51,18 +51,18 @@ mod tests {
     fn spread(
         partitions: i32,
         members: &[Str],
-        before: &BTreeMap<Str, Assignment>,
-    ) -> BTreeMap<Str, Assignment> {
+        before: &SortedMap<Str, Assignment>,
+    ) -> SortedMap<Str, Assignment> {
         let candidates: Vec<Candidate<'_>> = members
             .iter()
             .map(|id| Candidate {
                 id,
                 instance_id: None,
-                topics: BTreeSet::from([TOPIC]),
+                topics: SortedSet::from([TOPIC]),
                 before: before.get(id),
             })
             .collect();
-        let given = assign(&BTreeMap::from([(TOPIC, partitions)]), &candidates);
+        let given = assign(&SortedMap::from([(TOPIC, partitions)]), &candidates);
         members.iter().cloned().zip(given).collect()
     }
 
@@ -72,9 +72,9 @@ mod tests {
     fn every_partition_has_somebody_and_everybody_something() {
         for (partitions, count) in (1..7).flat_map(|p| (1..9).map(move |m| (p, m))) {
             let members: Vec<Str> = (0..count).map(|index| alloc::format!("m{index}").into()).collect();
-            let given = spread(partitions, &members, &BTreeMap::new());
+            let given = spread(partitions, &members, &SortedMap::new());
             let loads: Vec<usize> =
-                given.values().map(|it| it.values().map(BTreeSet::len).sum::<usize>()).collect();
+                given.values().map(|it| it.values().map(SortedSet::len).sum::<usize>()).collect();
             assert!(loads.iter().all(|load| *load > 0));
             let sharing = (0..partitions).map(|partition| {
                 given.values().filter(|it| it.values().any(|it| it.contains(&partition))).count()

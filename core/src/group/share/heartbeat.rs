@@ -1,7 +1,6 @@
 //! ShareGroupHeartbeat: a member joins, goes on, or leaves.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -23,6 +22,7 @@ use crate::group::fingerprint::Fingerprint;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft};
 use crate::image::MetadataImage;
+use crate::sorted::SortedMap;
 use crate::timer::Timer;
 
 /// In a heartbeat: the member joins, or joins again with nothing.
@@ -327,7 +327,7 @@ impl<'a, 'c> ShareTurn<'a, 'c> {
 
     /// What can be given to members: partitions that are subscribed to and whose state is there. Partitions are counted
     /// from 0; one whose state is missing hides those behind it until it is there.
-    fn assignable(&self) -> BTreeMap<klamm_wire::Uuid, i32> {
+    fn assignable(&self) -> SortedMap<klamm_wire::Uuid, i32> {
         let subscribed = self.group.subscribed(self.cx.image);
         let initialized = &self.group.states.initialized;
         let deleting = &self.group.states.deleting;

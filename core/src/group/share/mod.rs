@@ -25,12 +25,11 @@ mod heartbeat;
 mod records;
 mod states;
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use klamm_wire::{Str, Uuid};
 
 use crate::group::consumer::Assignment;
 use crate::image::MetadataImage;
+use crate::sorted::{SortedMap, SortedSet};
 
 pub(crate) use admin::{DescribeShares, undescribed_shares};
 pub(crate) use heartbeat::{ShareHeartbeat, share_heartbeat_refusal};
@@ -48,9 +47,9 @@ pub(crate) struct ShareGroup {
     pub(crate) assignment_epoch: i32,
     /// Wall clock at which the targets were computed, in milliseconds.
     pub(crate) assignment_timestamp: Option<i64>,
-    pub(crate) members: BTreeMap<Str, Member>,
+    pub(crate) members: SortedMap<Str, Member>,
     /// What each member should get to; who is not here should get nothing.
-    targets: BTreeMap<Str, Assignment>,
+    targets: SortedMap<Str, Assignment>,
     /// What of the group's state lies with the share coordinator.
     pub(crate) states: States,
 }
@@ -68,7 +67,7 @@ pub(crate) struct Subscription {
     pub(crate) rack_id: Option<Str>,
     pub(crate) client_id: Str,
     pub(crate) client_host: Str,
-    pub(crate) topics: BTreeSet<Str>,
+    pub(crate) topics: SortedSet<Str>,
 }
 
 /// How far a member is.
@@ -89,11 +88,11 @@ pub(crate) struct States {
     /// They can be given to members.
     pub(crate) initialized: Topics,
     /// Topics whose state the share coordinator is asked to forget, with their names.
-    pub(crate) deleting: BTreeMap<Uuid, Str>,
+    pub(crate) deleting: SortedMap<Uuid, Str>,
 }
 
 /// Partitions by topic, with the topic's name.
-pub(crate) type Topics = BTreeMap<Uuid, (Str, BTreeSet<i32>)>;
+pub(crate) type Topics = SortedMap<Uuid, (Str, SortedSet<i32>)>;
 
 impl ShareGroup {
     /// Changes the group by one record.
@@ -134,7 +133,7 @@ impl ShareGroup {
 
     /// Every topic there is that any member subscribes to, with how many partitions it has.
     fn subscribed(&self, image: &MetadataImage) -> Topics {
-        let names: BTreeSet<&Str> =
+        let names: SortedSet<&Str> =
             self.members.values().flat_map(|member| &member.subscription.topics).collect();
         let topics = names.into_iter().filter_map(|name| image.topic(name));
         topics

@@ -16,6 +16,7 @@ use klamm_wire::{Str, Uuid};
 
 use super::{Current, States, Subscription, Topics};
 use crate::group::consumer::{Assignment, EPOCH_MAX, GroupEpoch, TargetEpoch};
+use crate::sorted::SortedSet;
 
 /// One change of a share group. `None` stands for a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -161,12 +162,10 @@ fn listed<T>(assignment: &Assignment, topic: impl Fn(Uuid, Vec<i32>) -> T) -> Ve
 impl From<&States> for ShareGroupStatePartitionMetadataValue {
     fn from(states: &States) -> Self {
         let topics = |topics: &Topics| {
-            let topic = |(id, (name, partitions)): (&Uuid, &(Str, alloc::collections::BTreeSet<i32>))| {
-                TopicPartitionsInfo {
-                    topic_id: *id,
-                    topic_name: name.clone(),
-                    partitions: partitions.iter().copied().collect(),
-                }
+            let topic = |(id, (name, partitions)): (&Uuid, &(Str, SortedSet<i32>))| TopicPartitionsInfo {
+                topic_id: *id,
+                topic_name: name.clone(),
+                partitions: partitions.iter().copied().collect(),
             };
             topics.iter().map(topic).collect()
         };

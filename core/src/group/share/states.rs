@@ -1,6 +1,5 @@
 //! What a share group wants of the share coordinator: that it begins the state of partitions, and forgets it.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::delete_groups_response::DeletableGroupResult;
@@ -18,6 +17,7 @@ use crate::cx::Cx;
 use crate::group::GroupAnswer;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft};
+use crate::sorted::SortedSet;
 use crate::types::{Offset, TopicIdPartition};
 
 /// What the share coordinator is to do for a group.
@@ -90,7 +90,7 @@ impl ShareTurn<'_, '_> {
             let done = states.initialized.get(&topic).map(|(_, partitions)| partitions);
             partitions.retain(|partition| done.is_none_or(|done| !done.contains(partition)));
             if !partitions.is_empty() && !states.deleting.contains_key(&topic) {
-                states.initializing.entry(topic).or_insert_with(|| (name, BTreeSet::new())).1 = partitions;
+                states.initializing.entry(topic).or_insert_with(|| (name, SortedSet::new())).1 = partitions;
             }
         }
         if states != self.group.states {
@@ -100,7 +100,7 @@ impl ShareTurn<'_, '_> {
 }
 
 fn move_to(topics: &mut Topics, name: &Str, id: TopicIdPartition) {
-    let (_, partitions) = topics.entry(id.topic_id).or_insert_with(|| (name.clone(), BTreeSet::new()));
+    let (_, partitions) = topics.entry(id.topic_id).or_insert_with(|| (name.clone(), SortedSet::new()));
     partitions.insert(id.partition);
 }
 
@@ -290,7 +290,7 @@ impl GroupShard {
         let mut states = group.states.clone();
         // What was asked to begin may have begun.
         for (topic, (name, partitions)) in core::mem::take(&mut states.initializing) {
-            let known = states.initialized.entry(topic).or_insert_with(|| (name, BTreeSet::new()));
+            let known = states.initialized.entry(topic).or_insert_with(|| (name, SortedSet::new()));
             known.1.extend(partitions);
         }
         states.deleting =

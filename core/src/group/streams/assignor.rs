@@ -4,7 +4,6 @@
 //!
 //! Source: KIP-1071. Kafka: `StickyTaskAssignor`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -12,6 +11,7 @@ use klamm_wire::Str;
 
 use super::topology::Work;
 use super::{Role, Task, Tasks};
+use crate::sorted::{SortedMap, SortedSet};
 
 /// A member to be given tasks.
 #[derive(Clone, Debug)]
@@ -48,7 +48,7 @@ struct Spread {
     /// The members of each process.
     members: Vec<Vec<usize>>,
     /// What a process has, in whatever role.
-    has: Vec<BTreeSet<Task>>,
+    has: Vec<SortedSet<Task>>,
     counts: Vec<usize>,
     given: Vec<Tasks>,
     active: Quota,
@@ -58,7 +58,7 @@ struct Spread {
 /// Gives every task to one of the members, and as many standbys of stateful ones as there are processes for: tasks per
 /// candidate, in their order.
 pub(super) fn assign(
-    subtopologies: &BTreeMap<Str, Work>,
+    subtopologies: &SortedMap<Str, Work>,
     standbys: usize,
     candidates: &[Candidate<'_>],
 ) -> Vec<Tasks> {
@@ -86,8 +86,8 @@ fn had(candidates: &[Candidate<'_>], role: Role, task: &Task) -> Vec<usize> {
 
 impl Spread {
     fn new(candidates: &[Candidate<'_>], active: usize, total: usize) -> Self {
-        let ids: BTreeSet<&Str> = candidates.iter().map(|candidate| candidate.process_id).collect();
-        let place: BTreeMap<&Str, usize> = ids.into_iter().zip(0..).collect();
+        let ids: SortedSet<&Str> = candidates.iter().map(|candidate| candidate.process_id).collect();
+        let place: SortedMap<&Str, usize> = ids.into_iter().zip(0..).collect();
         let process_of: Vec<usize> = candidates.iter().map(|candidate| place[candidate.process_id]).collect();
         let mut members = vec![Vec::new(); place.len()];
         for (member, process) in process_of.iter().enumerate() {
@@ -95,7 +95,7 @@ impl Spread {
         }
         Self {
             process_of,
-            has: vec![BTreeSet::new(); members.len()],
+            has: vec![SortedSet::new(); members.len()],
             members,
             counts: vec![0; candidates.len()],
             given: vec![Tasks::default(); candidates.len()],

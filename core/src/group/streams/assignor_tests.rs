@@ -1,6 +1,5 @@
 //! Who gets which task.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -10,14 +9,15 @@ use super::assignor::{Candidate, assign};
 use super::topology::Work;
 use super::{Role, Task, Tasks};
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// Two subtopologies, the second one with state.
-fn work(tasks: i32) -> BTreeMap<Str, Work> {
+fn work(tasks: i32) -> SortedMap<Str, Work> {
     let work = |is_stateful| Work { tasks, is_stateful };
-    BTreeMap::from([("0".into(), work(false)), ("1".into(), work(true))])
+    SortedMap::from([("0".into(), work(false)), ("1".into(), work(true))])
 }
 
-fn run(work: &BTreeMap<Str, Work>, standbys: usize, processes: &[Str], before: &[Tasks]) -> Vec<Tasks> {
+fn run(work: &SortedMap<Str, Work>, standbys: usize, processes: &[Str], before: &[Tasks]) -> Vec<Tasks> {
     let candidates = processes
         .iter()
         .enumerate()
@@ -30,13 +30,13 @@ fn all(given: &[Tasks], role: Role) -> Vec<&Task> {
 }
 
 /// Checks what holds for every assignment.
-fn check(work: &BTreeMap<Str, Work>, standbys: usize, processes: &[Str], given: &[Tasks]) {
+fn check(work: &SortedMap<Str, Work>, standbys: usize, processes: &[Str], given: &[Tasks]) {
     let active = all(given, Role::Active);
     let total: i32 = work.values().map(|work| work.tasks).sum();
     assert_eq!(active.len(), usize::try_from(total).unwrap(), "every task is active once");
-    assert_eq!(active.iter().collect::<BTreeSet<_>>().len(), active.len());
-    let count = processes.iter().collect::<BTreeSet<_>>().len();
-    let mut copies: BTreeMap<&Task, usize> = BTreeMap::new();
+    assert_eq!(active.iter().collect::<SortedSet<_>>().len(), active.len());
+    let count = processes.iter().collect::<SortedSet<_>>().len();
+    let mut copies: SortedMap<&Task, usize> = SortedMap::new();
     for task in all(given, Role::Standby) {
         *copies.entry(task).or_default() += 1;
     }
@@ -49,7 +49,7 @@ fn check(work: &BTreeMap<Str, Work>, standbys: usize, processes: &[Str], given: 
     for process in processes {
         let mine = given.iter().zip(processes).filter(|(_, other)| *other == process);
         let tasks: Vec<&Task> = mine.flat_map(|(tasks, _)| tasks.0.iter().flatten()).collect();
-        assert_eq!(tasks.iter().collect::<BTreeSet<_>>().len(), tasks.len(), "{process} has a task once");
+        assert_eq!(tasks.iter().collect::<SortedSet<_>>().len(), tasks.len(), "{process} has a task once");
     }
 }
 
@@ -96,7 +96,7 @@ fn only_the_share_of_who_comes_is_moved() {
 /// Goal: who has a copy of the state goes on with the task when its member is gone.
 #[test]
 fn a_standby_takes_over() {
-    let work = BTreeMap::from([(Str::from("0"), Work { tasks: 3, is_stateful: true })]);
+    let work = SortedMap::from([(Str::from("0"), Work { tasks: 3, is_stateful: true })]);
     let processes = ["a", "b", "c"].map(Str::from);
     let given = run(&work, 1, &processes, &[]);
     let left = run(&work, 1, &processes[1..], &given[1..]);
@@ -115,7 +115,7 @@ fn tasks(role: Role, partitions: &[i32]) -> Tasks {
 /// Goal: nobody keeps more than its share. Whoever has its share leaves the count, and what is left is shared by the others.
 #[test]
 fn a_member_keeps_its_share_and_no_more() {
-    let work = BTreeMap::from([(Str::from("0"), Work { tasks: 7, is_stateful: false })]);
+    let work = SortedMap::from([(Str::from("0"), Work { tasks: 7, is_stateful: false })]);
     let before = [&[0, 1, 2][..], &[3, 4, 5], &[6]].map(|partitions| tasks(Role::Active, partitions));
     let given = run(&work, 0, &["a", "b", "c"].map(Str::from), &before);
     let expected = [&[0, 1, 2][..], &[3, 4], &[5, 6]].map(|partitions| tasks(Role::Active, partitions));
@@ -125,7 +125,7 @@ fn a_member_keeps_its_share_and_no_more() {
 /// Goal: the same for copies: work and copies together are what a member has to do.
 #[test]
 fn copies_are_part_of_a_share() {
-    let work = BTreeMap::from([(Str::from("0"), Work { tasks: 3, is_stateful: true })]);
+    let work = SortedMap::from([(Str::from("0"), Work { tasks: 3, is_stateful: true })]);
     let both = |active: &[i32], standby: &[i32]| {
         let mut both = tasks(Role::Active, active);
         *both.of_mut(Role::Standby) = tasks(Role::Standby, standby).of(Role::Standby).clone();
@@ -139,7 +139,7 @@ fn copies_are_part_of_a_share() {
 /// Goal: a process with many members has no more to do for that than it can: the next task goes where members have least.
 #[test]
 fn processes_are_loaded_by_their_members() {
-    let work = BTreeMap::from([(Str::from("0"), Work { tasks: 2, is_stateful: false })]);
+    let work = SortedMap::from([(Str::from("0"), Work { tasks: 2, is_stateful: false })]);
     let given = run(&work, 0, &["a", "a", "b"].map(Str::from), &[]);
     assert_eq!(given, [&[0][..], &[], &[1]].map(|partitions| tasks(Role::Active, partitions)));
 }

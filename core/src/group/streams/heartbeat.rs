@@ -1,6 +1,5 @@
 //! StreamsGroupHeartbeat: a member joins, goes on, or leaves.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -26,6 +25,7 @@ use crate::group::draft::Refusal;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft};
 use crate::image::MetadataImage;
+use crate::sorted::SortedSet;
 
 /// In a heartbeat: the member joins, or joins again with nothing.
 const JOINS: i32 = 0;
@@ -57,7 +57,7 @@ pub(crate) fn heartbeat_refusal(error: ErrorCode, message: Option<Str>) -> Strea
 }
 
 /// The tasks in a list of a request.
-fn tasks(ids: &[TaskIds]) -> BTreeSet<Task> {
+fn tasks(ids: &[TaskIds]) -> SortedSet<Task> {
     let task = |ids: &TaskIds| {
         let id = ids.subtopology_id.clone();
         ids.partitions.clone().into_iter().map(move |partition| (id.clone(), partition))

@@ -27,7 +27,7 @@ mod topology;
 mod topology_tests;
 mod turn;
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use crate::sorted::{SortedMap, SortedSet};
 
 use klamm_wire::Str;
 use klamm_wire::group_records::StreamsGroupTopologyValue as Topology;
@@ -59,19 +59,19 @@ impl Role {
 
 /// Tasks by [`Role`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Tasks([BTreeSet<Task>; 3]);
+pub(crate) struct Tasks([SortedSet<Task>; 3]);
 
 impl Tasks {
-    fn of(&self, role: Role) -> &BTreeSet<Task> {
+    fn of(&self, role: Role) -> &SortedSet<Task> {
         &self.0[role as usize]
     }
 
-    fn of_mut(&mut self, role: Role) -> &mut BTreeSet<Task> {
+    fn of_mut(&mut self, role: Role) -> &mut SortedSet<Task> {
         &mut self.0[role as usize]
     }
 
     fn is_empty(&self) -> bool {
-        self.0.iter().all(BTreeSet::is_empty)
+        self.0.iter().all(SortedSet::is_empty)
     }
 
     /// Whether any task stands in both, in the same role.
@@ -85,8 +85,8 @@ impl Tasks {
 }
 
 /// Tasks as messages and records have them: partitions by subtopology.
-fn grouped(tasks: &BTreeSet<Task>) -> BTreeMap<Str, alloc::vec::Vec<i32>> {
-    let mut grouped: BTreeMap<Str, alloc::vec::Vec<i32>> = BTreeMap::new();
+fn grouped(tasks: &SortedSet<Task>) -> SortedMap<Str, alloc::vec::Vec<i32>> {
+    let mut grouped: SortedMap<Str, alloc::vec::Vec<i32>> = SortedMap::new();
     for (subtopology, partition) in tasks {
         grouped.entry(subtopology.clone()).or_default().push(*partition);
     }
@@ -102,12 +102,12 @@ pub(crate) struct StreamsGroup {
     /// The epoch of the topology for which all topics were there; -1 for none.
     validated_topology_epoch: i32,
     /// The settings that the assignor had last.
-    assignment_configs: BTreeMap<Str, Str>,
+    assignment_configs: SortedMap<Str, Str>,
     pub(crate) assignment_epoch: i32,
     /// Wall clock at which the targets were computed, in milliseconds.
     assignment_timestamp: Option<i64>,
-    pub(crate) members: BTreeMap<Str, Member>,
-    targets: BTreeMap<Str, Tasks>,
+    pub(crate) members: SortedMap<Str, Member>,
+    targets: SortedMap<Str, Tasks>,
     topology: Option<Topology>,
 }
 
@@ -117,11 +117,11 @@ impl Default for StreamsGroup {
             epoch: FIRST_EPOCH,
             metadata_hash: 0,
             validated_topology_epoch: -1,
-            assignment_configs: BTreeMap::new(),
+            assignment_configs: SortedMap::new(),
             assignment_epoch: FIRST_EPOCH,
             assignment_timestamp: None,
-            members: BTreeMap::new(),
-            targets: BTreeMap::new(),
+            members: SortedMap::new(),
+            targets: SortedMap::new(),
             topology: None,
         }
     }
@@ -148,7 +148,7 @@ pub(crate) struct Facts {
     pub(crate) process_id: Str,
     /// Where others may ask for its state: host and port.
     pub(crate) user_endpoint: Option<(Str, u16)>,
-    pub(crate) client_tags: BTreeMap<Str, Str>,
+    pub(crate) client_tags: SortedMap<Str, Str>,
 }
 
 /// How far a member is.
@@ -162,7 +162,7 @@ pub(crate) struct Current {
     /// What it has to give up.
     pub(crate) revoking: Tasks,
     /// The epoch in which it got each task that is active with it.
-    pub(crate) since: BTreeMap<Task, i32>,
+    pub(crate) since: SortedMap<Task, i32>,
 }
 
 /// What a member waits for.
@@ -201,7 +201,7 @@ impl Current {
 
 impl StreamsGroup {
     /// The topics that its members read records from.
-    pub(crate) fn sources(&self) -> BTreeSet<Str> {
+    pub(crate) fn sources(&self) -> SortedSet<Str> {
         self.topology.as_ref().map(topology::read_topics).unwrap_or_default()
     }
 
@@ -289,7 +289,7 @@ impl StreamsGroup {
 
     /// Checks what must hold after every change; costs as much as its members have.
     pub(crate) fn check(&self) {
-        let mut active = BTreeSet::new();
+        let mut active = SortedSet::new();
         for (id, member) in &self.members {
             for task in member.current.active() {
                 assert!(active.insert(task), "task {task:?} is active on a second member, {id}");

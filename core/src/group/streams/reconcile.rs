@@ -3,9 +3,8 @@
 //!
 //! Source: KIP-1071. Kafka: `streams.CurrentAssignmentBuilder`.
 
-use alloc::collections::BTreeSet;
-
 use super::{Current, Member, Role, State, StreamsGroup, Task, Tasks};
+use crate::sorted::{SortedMap, SortedSet};
 use klamm_wire::Str;
 
 /// Where a member is to get to, and what stands in its way.
@@ -16,11 +15,11 @@ pub(super) struct Goal<'a> {
     /// What the member says it has; `None` if it does not say.
     pub(super) owned: Option<&'a Tasks>,
     /// What is active with others.
-    active: BTreeSet<&'a Task>,
+    active: SortedSet<&'a Task>,
     /// Nobody waits until a member has given up what it has to.
     takes_at_once: bool,
     /// What other members of the same process have, in whatever role: they share a disk.
-    beside: BTreeSet<&'a Task>,
+    beside: SortedSet<&'a Task>,
 }
 
 impl<'a> Goal<'a> {
@@ -36,9 +35,9 @@ impl<'a> Goal<'a> {
             epoch: group.assignment_epoch,
             target,
             owned,
-            active: BTreeSet::new(),
+            active: SortedSet::new(),
             takes_at_once,
-            beside: BTreeSet::new(),
+            beside: SortedSet::new(),
         };
         for (_, Member { facts, current }) in group.members.iter().filter(|(other, _)| *other != id) {
             goal.active.extend(current.active());
@@ -103,14 +102,7 @@ impl<'a> Goal<'a> {
     /// The member in another place. It remembers the epoch it was in before, and since when it has what is active.
     fn moved(&self, before: &Current, epoch: i32, state: State, assigned: Tasks, revoking: Tasks) -> Current {
         let previous_epoch = if epoch == before.epoch { before.previous_epoch } else { before.epoch };
-        let mut next = Current {
-            epoch,
-            previous_epoch,
-            state,
-            assigned,
-            revoking,
-            since: alloc::collections::BTreeMap::new(),
-        };
+        let mut next = Current { epoch, previous_epoch, state, assigned, revoking, since: SortedMap::new() };
         let since = |task: &Task| (task.clone(), before.since.get(task).copied().unwrap_or(self.epoch));
         next.since = next.active().map(since).collect();
         next

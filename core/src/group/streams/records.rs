@@ -1,6 +1,5 @@
 //! The records of a streams group, in Kafka's formats.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::Str;
@@ -17,6 +16,7 @@ use klamm_wire::group_records::{
 };
 
 use super::{Current, Facts, Role, State, Task, Tasks, grouped};
+use crate::sorted::{SortedMap, SortedSet};
 
 /// No group gets this far; a log that says so must not make the next epoch overflow.
 const EPOCH_MAX: i32 = 2_000_000_000;
@@ -43,7 +43,7 @@ pub(crate) struct GroupEpoch {
     pub(crate) epoch: i32,
     pub(crate) metadata_hash: i64,
     pub(crate) validated_topology_epoch: i32,
-    pub(crate) assignment_configs: BTreeMap<Str, Str>,
+    pub(crate) assignment_configs: SortedMap<Str, Str>,
 }
 
 impl Change {
@@ -124,7 +124,7 @@ impl Change {
                 (key.group_id, Self::Facts(key.member_id, value.map(Facts::from)))
             }
             GroupRecord::StreamsGroupTargetAssignmentMember(key, value) => {
-                let tasks = |ids: Vec<TargetIds>| -> BTreeSet<Task> {
+                let tasks = |ids: Vec<TargetIds>| -> SortedSet<Task> {
                     ids.into_iter().flat_map(|ids| tasks(&ids.subtopology_id, ids.partitions)).collect()
                 };
                 let value = value.map(|value| {
@@ -153,7 +153,7 @@ impl Change {
     }
 }
 
-fn pairs(map: &BTreeMap<Str, Str>) -> impl Iterator<Item = (Str, Str)> + '_ {
+fn pairs(map: &SortedMap<Str, Str>) -> impl Iterator<Item = (Str, Str)> + '_ {
     map.iter().map(|(key, value)| (key.clone(), value.clone()))
 }
 
@@ -211,8 +211,8 @@ impl Current {
     }
 
     /// Takes tasks out of a record, with the epochs of those that are active.
-    fn take_in(&mut self, ids: Vec<HeldIds>, role: Role) -> BTreeSet<Task> {
-        let mut taken = BTreeSet::new();
+    fn take_in(&mut self, ids: Vec<HeldIds>, role: Role) -> SortedSet<Task> {
+        let mut taken = SortedSet::new();
         for HeldIds { subtopology_id, partitions, assignment_epochs } in ids {
             let epochs = assignment_epochs.unwrap_or_default();
             for (index, partition) in partitions.into_iter().enumerate() {

@@ -9,7 +9,6 @@
 //!
 //! Source: KIP-1071. Kafka: `InternalTopicManager`, `RepartitionTopics`, `CopartitionedTopicsEnforcer`, `ChangelogTopics`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -21,6 +20,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::Topology;
 use crate::group::draft::Refusal;
 use crate::image::MetadataImage;
+use crate::sorted::{SortedMap, SortedSet};
 
 /// Status codes of a heartbeat's answer.
 pub(super) const STALE_TOPOLOGY: i8 = 0;
@@ -37,7 +37,7 @@ const NAMES_MAX: usize = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Configured {
     /// By id; empty if the topology cannot run.
-    pub(super) subtopologies: BTreeMap<Str, Work>,
+    pub(super) subtopologies: SortedMap<Str, Work>,
     /// Internal topics to be created.
     pub(super) missing: Vec<CreatableTopic>,
     /// Why it cannot run: status code and detail.
@@ -74,7 +74,7 @@ fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a Str>) -> Str {
 }
 
 /// Every topic that the topology reads or has made for it.
-pub(super) fn required(topology: &Topology) -> BTreeSet<&Str> {
+pub(super) fn required(topology: &Topology) -> SortedSet<&Str> {
     let subtopologies = topology.subtopologies.iter();
     subtopologies
         .flat_map(|it| sources(it).chain(it.state_changelog_topics.iter().map(|topic| &topic.name)))
@@ -82,7 +82,7 @@ pub(super) fn required(topology: &Topology) -> BTreeSet<&Str> {
 }
 
 /// Every topic that the topology reads records from.
-pub(super) fn read_topics(topology: &Topology) -> BTreeSet<Str> {
+pub(super) fn read_topics(topology: &Topology) -> SortedSet<Str> {
     topology.subtopologies.iter().flat_map(sources).cloned().collect()
 }
 
@@ -96,7 +96,7 @@ fn sources(subtopology: &Subtopology) -> impl Iterator<Item = &Str> {
 /// # Errors
 /// `STREAMS_INVALID_TOPOLOGY`: no topics could make it run.
 pub(super) fn configure(topology: &Topology, image: &MetadataImage) -> Result<Configured, Refusal> {
-    match (Plan { topology, image, decided: BTreeMap::new() }).configure() {
+    match (Plan { topology, image, decided: SortedMap::new() }).configure() {
         Ok(configured) => Ok(configured),
         Err(Fault::Topics(status, detail)) => {
             Ok(Configured { problem: Some((status, detail)), ..Configured::default() })
@@ -109,13 +109,13 @@ struct Plan<'a> {
     topology: &'a Topology,
     image: &'a MetadataImage,
     /// How many partitions internal topics are to have.
-    decided: BTreeMap<&'a Str, i32>,
+    decided: SortedMap<&'a Str, i32>,
 }
 
 impl<'a> Plan<'a> {
     fn configure(mut self) -> Result<Configured, Fault> {
         let named = self.topology.subtopologies.iter().flat_map(|it| &it.source_topics);
-        let missing: BTreeSet<&Str> = named.filter(|name| self.image.topic(name).is_none()).collect();
+        let missing: SortedSet<&Str> = named.filter(|name| self.image.topic(name).is_none()).collect();
         if !missing.is_empty() {
             let detail = format!("Source topics {} are missing.", some_of(missing.into_iter()));
             return Err(Fault::Topics(MISSING_SOURCE_TOPICS, detail.into()));
@@ -204,14 +204,14 @@ impl<'a> Plan<'a> {
 
     /// Topics that are joined have equally many partitions.
     fn join(&mut self, subtopology: &'a Subtopology) -> Result<(), Fault> {
-        let differ = |names: &BTreeSet<&Str>| {
+        let differ = |names: &SortedSet<&Str>| {
             let names = some_of(names.iter().copied());
             let detail = format!("Following topics do not have the same number of partitions: [{names}]");
             Err(Fault::Topics(INCORRECTLY_PARTITIONED, detail.into()))
         };
         for group in &subtopology.copartition_groups {
             let at = |index: &i16| usize::try_from(*index).ok();
-            let given: Option<BTreeSet<&Str>> =
+            let given: Option<SortedSet<&Str>> =
                 group.source_topics.iter().map(|index| subtopology.source_topics.get(at(index)?)).collect();
             let made: Option<Vec<&TopicInfo>> = group
                 .repartition_source_topics
@@ -221,18 +221,18 @@ impl<'a> Plan<'a> {
             let (Some(given), Some(made)) = (given, made) else {
                 return invalid("A copartition group names a topic that its subtopology does not have.");
             };
-            let counts = |names: &BTreeSet<&Str>| -> BTreeSet<i32> {
+            let counts = |names: &SortedSet<&Str>| -> SortedSet<i32> {
                 names.iter().filter_map(|name| self.partitions(name)).collect()
             };
             let fixed = made.iter().filter(|topic| topic.partitions > 0).map(|topic| &topic.name);
-            let fixed: BTreeSet<&Str> = fixed.collect();
+            let fixed: SortedSet<&Str> = fixed.collect();
             // Topics of users decide, then those that the topology gives a number.
             let decisive = if given.is_empty() { &fixed } else { &given };
             let found = counts(decisive);
             if found.len() > 1 {
                 return differ(decisive);
             }
-            let all: BTreeSet<&Str> = made.iter().map(|topic| &topic.name).collect();
+            let all: SortedSet<&Str> = made.iter().map(|topic| &topic.name).collect();
             let Some(partitions) = found.first().copied().or_else(|| counts(&all).last().copied()) else {
                 continue;
             };
@@ -253,7 +253,7 @@ impl<'a> Plan<'a> {
 
     /// Internal topics that are not there. Those that are have to be as wide as they are needed.
     fn missing(&self) -> Result<Vec<CreatableTopic>, Fault> {
-        let mut missing = BTreeMap::new();
+        let mut missing = SortedMap::new();
         let changelogs = self.topology.subtopologies.iter().flat_map(|it| &it.state_changelog_topics);
         for topic in self.repartition_topics().chain(changelogs) {
             let wanted = self.decided[&topic.name];

@@ -1,7 +1,6 @@
 //! One command at work on one streams group: what it decides, and when something has to happen next.
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -18,6 +17,7 @@ use crate::group::draft::{Draft, Refusal};
 use crate::group::fingerprint::Fingerprint;
 use crate::group::records::Record;
 use crate::image::MetadataImage;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::timer::Timer;
 
 /// The setting that the assignor looks at.
@@ -115,7 +115,7 @@ impl<'a, 'c> StreamsTurn<'a, 'c> {
         let is_ready = configured.problem.is_none();
         let validated_topology_epoch = topology.filter(|_| is_ready).map_or(-1, |topology| topology.epoch);
         let standbys = self.config().streams_num_standby_replicas.to_string();
-        let assignment_configs = BTreeMap::from([(NUM_STANDBY_REPLICAS.into(), standbys.into())]);
+        let assignment_configs = SortedMap::from([(NUM_STANDBY_REPLICAS.into(), standbys.into())]);
         let is_same = metadata_hash == self.group.metadata_hash
             && validated_topology_epoch == self.group.validated_topology_epoch
             && assignment_configs == self.group.assignment_configs;
@@ -179,7 +179,7 @@ impl<'a, 'c> StreamsTurn<'a, 'c> {
 
 /// Tells apart what there is of the topics that a topology needs, as in groups of the consumer protocol.
 fn hash_of_topics(topology: &super::Topology, image: &MetadataImage) -> i64 {
-    let names: BTreeSet<&Str> = topology::required(topology);
+    let names: SortedSet<&Str> = topology::required(topology);
     let mut hash = Fingerprint::default();
     for topic in names.into_iter().filter_map(|name| image.topic(name)) {
         hash.add_topic(topic);

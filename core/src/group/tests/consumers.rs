@@ -1,6 +1,5 @@
 //! Groups of the consumer protocol (KIP-848): who gets what, and when.
 
-use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 
 use klamm_wire::messages::consumer_group_describe_response::DescribedGroup;
@@ -12,6 +11,7 @@ use super::*;
 use crate::config::MigrationPolicy;
 use crate::group::{DescribeConsumers, Heartbeat, List};
 use crate::image::GROUP_RESOURCE;
+use crate::sorted::SortedSet;
 
 const SESSION: i64 = 45_000;
 
@@ -477,7 +477,7 @@ fn regular_expressions_follow_topics() {
         subscribed_topic_regex: Some(r"orders-\d|t.".into()),
         ..joining("a")
     };
-    let topics = |response: ConsumerGroupHeartbeatResponse| -> Option<BTreeSet<Uuid>> {
+    let topics = |response: ConsumerGroupHeartbeatResponse| -> Option<SortedSet<Uuid>> {
         Some(response.assignment?.topic_partitions.iter().map(|topic| topic.topic_id).collect())
     };
     let response = shard.beat(request.clone());

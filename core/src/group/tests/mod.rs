@@ -16,7 +16,6 @@ mod statics;
 mod streams;
 mod transactions;
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -42,6 +41,7 @@ use crate::event::Event;
 use crate::group::records::CommittedOffset;
 use crate::group::{Command, Commit, Describe, GroupAnswer, GroupCoordinator, GroupShard, Join, Parked};
 use crate::rng::Rng;
+use crate::sorted::SortedMap;
 use crate::testing::Stage;
 use crate::timer::Timers;
 
@@ -62,7 +62,7 @@ struct Shard {
     stage: Stage,
     tickets: u64,
     hold_commits: bool,
-    answers: BTreeMap<Ticket, GroupAnswer>,
+    answers: SortedMap<Ticket, GroupAnswer>,
 }
 
 impl Shard {
@@ -80,7 +80,7 @@ impl Shard {
             stage: Stage::new(config),
             tickets: 0,
             hold_commits: false,
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
         };
         shard.create_topic("t", TOPIC_ID);
         shard
@@ -160,7 +160,7 @@ impl Shard {
 
     /// The log as compaction leaves it: the newest record of each key.
     fn compacted(&self) -> Vec<(Option<Bytes>, Option<Bytes>)> {
-        let newest: BTreeMap<_, usize> = self.log.iter().map(|(key, _)| key).zip(0..).collect();
+        let newest: SortedMap<_, usize> = self.log.iter().map(|(key, _)| key).zip(0..).collect();
         let log = (0..).zip(&self.log).filter(|(offset, (key, _))| newest[key] == *offset);
         log.map(|(_, record)| record.clone()).collect()
     }

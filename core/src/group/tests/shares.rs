@@ -191,7 +191,7 @@ fn a_group_is_gone_when_its_state_is() {
     assert_eq!(shard.wanted().len(), 2);
     shard.serve_state_requests();
     assert_eq!(shard.deleted(ticket), Some(ErrorCode::NONE));
-    assert_eq!(shard.hosted.committed().shares, BTreeMap::new());
+    assert_eq!(shard.hosted.committed().shares, SortedMap::new());
     assert_eq!(shard.join(&Joining::new()).error_code, ErrorCode::MEMBER_ID_REQUIRED);
 }
 

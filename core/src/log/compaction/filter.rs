@@ -14,7 +14,6 @@
 //!
 //! Source: Kafka's `Cleaner`, `CleanedTransactionMetadata`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -24,11 +23,12 @@ use klamm_wire::batch::{BatchError, BatchHeader, BatchView, Batches, Retained, e
 use super::keys::{Keys, cost};
 use crate::log::batch::next_offset;
 use crate::log::transactions::{AbortedTransaction, Marker};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::{LeaderEpoch, Offset};
 
 /// Aborted transactions by producer and marker, each with its first offset.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Aborted(BTreeMap<(i64, Offset), Offset>);
+pub(super) struct Aborted(SortedMap<(i64, Offset), Offset>);
 
 impl Aborted {
     pub(super) fn new<'a>(entries: impl Iterator<Item = &'a AbortedTransaction>) -> Self {
@@ -69,7 +69,7 @@ impl Search {
     /// A batch is damaged.
     pub(super) fn read(&mut self, batches: &Bytes) -> Result<bool, BatchError> {
         let mut used = self.keys.size_bytes();
-        let (mut found, mut has_room) = (BTreeMap::new(), true);
+        let (mut found, mut has_room) = (SortedMap::new(), true);
         for batch in Batches::new(batches.clone()) {
             let batch = batch?;
             let header = batch.header();
@@ -111,14 +111,14 @@ pub(super) struct Rules {
     /// Tombstones and markers from here on stay, however old: a replica has not got them yet.
     pub(super) droppable_end: Offset,
     pub(super) aborted: Arc<Aborted>,
-    pub(super) producers: BTreeMap<i64, KnownProducer>,
+    pub(super) producers: SortedMap<i64, KnownProducer>,
 }
 
 /// What has to be remembered from batch to batch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Memory {
     /// Producers with a batch that is left of a transaction whose marker has not come yet.
-    pub(super) open: BTreeSet<i64>,
+    pub(super) open: SortedSet<i64>,
     /// Of the last batch.
     pub(super) epoch: LeaderEpoch,
     /// Behind the last tombstone or marker that was dropped; 0 for none.
@@ -131,7 +131,7 @@ pub(super) struct Memory {
 
 impl Default for Memory {
     fn default() -> Self {
-        let (open, epoch) = (BTreeSet::new(), -1);
+        let (open, epoch) = (SortedSet::new(), -1);
         Self { open, epoch, dropped_end: 0, next_horizon_ms: None, changed: false }
     }
 }

@@ -4,12 +4,12 @@
 //! twice as long as the one behind it, so that a chunk of the log adds to them without the others being copied, and a key
 //! is looked up in a few of them.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use crate::sorted::SortedMap;
 use crate::types::Offset;
 
 /// What a key costs besides its bytes.
@@ -39,7 +39,7 @@ impl Keys {
     }
 
     /// Adds what was found behind everything known so far.
-    pub(super) fn add(&mut self, found: BTreeMap<Bytes, Offset>) {
+    pub(super) fn add(&mut self, found: SortedMap<Bytes, Offset>) {
         let mut run: Vec<(Bytes, Offset)> = found.into_iter().collect();
         while self.runs.last().is_some_and(|last| last.len() < run.len() * 2) {
             run = merge(&self.runs.pop().expect("just looked at"), run);
@@ -80,9 +80,9 @@ mod tests {
     fn each_key_has_its_newest_offset() {
         for seed in 0..50 {
             let mut rng = Rng::new(seed);
-            let (mut keys, mut model, mut offset) = (Keys::default(), BTreeMap::new(), 0);
+            let (mut keys, mut model, mut offset) = (Keys::default(), SortedMap::new(), 0);
             for _ in 0..rng.below(30) {
-                let mut found = BTreeMap::new();
+                let mut found = SortedMap::new();
                 for _ in 0..rng.below(20) {
                     let key = Bytes::copy_from_slice(&rng.below(60).to_be_bytes());
                     found.insert(key.clone(), offset);

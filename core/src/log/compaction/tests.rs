@@ -1,7 +1,6 @@
 //! Random histories of a compacted log against a plain list of what was appended: whoever reads the log, at any time, through
 //! crashes and losses of power, ends with the same value for each key.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -14,6 +13,7 @@ use crate::log::tests::forget_memory;
 use crate::log::transactions::Marker;
 use crate::log::{Log, LogEvent, Opening, Read, Verdict};
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::Offset;
 
@@ -43,8 +43,8 @@ struct World {
     h: Harness,
     log: Log,
     rng: Rng,
-    entries: BTreeMap<Offset, Entry>,
-    sent: BTreeMap<i64, Vec<Sent>>,
+    entries: SortedMap<Offset, Entry>,
+    sent: SortedMap<i64, Vec<Sent>>,
     /// As the node has them in its checkpoints.
     opening: Opening,
     compacted: u32,
@@ -67,7 +67,7 @@ impl World {
         h.config.cleaner_io_buffer_bytes = u32::try_from(70 + below(900)).expect("small");
         h.config.cleaner_dedupe_buffer_bytes = below(1200).cast_unsigned();
         let log = h.create();
-        let (entries, sent) = (BTreeMap::new(), BTreeMap::new());
+        let (entries, sent) = (SortedMap::new(), SortedMap::new());
         Self { h, log, rng, entries, sent, opening: Opening::default(), compacted: 0, removed_bytes: 0 }
     }
 
@@ -202,8 +202,8 @@ impl World {
     }
 
     /// The value of each key, as a plain list has it.
-    fn expected(&self, end: Offset) -> BTreeMap<Key, Value> {
-        let mut values = BTreeMap::new();
+    fn expected(&self, end: Offset) -> SortedMap<Key, Value> {
+        let mut values = SortedMap::new();
         for (offset, entry) in self.entries.range(..end) {
             let Entry::Record { key, is_deleted, producer, is_transactional } = *entry else { continue };
             let outcome = self.entries.range(offset + 1..).find_map(|(_, later)| match later {
@@ -219,9 +219,9 @@ impl World {
     }
 
     /// The same as a consumer of what is committed has it.
-    fn read(&mut self, end: Offset) -> BTreeMap<Key, Value> {
-        let (mut values, mut next) = (BTreeMap::new(), self.log.log_start_offset());
-        let mut aborting: BTreeSet<i64> = BTreeSet::new();
+    fn read(&mut self, end: Offset) -> SortedMap<Key, Value> {
+        let (mut values, mut next) = (SortedMap::new(), self.log.log_start_offset());
+        let mut aborting: SortedSet<i64> = SortedSet::new();
         while next < end {
             let max_bytes = u32::try_from(1 + self.rng.below(1000)).expect("small");
             let read = self.h.with_cx(|cx| self.log.read(cx, next, end, max_bytes, true));
@@ -337,7 +337,7 @@ fn an_idle_log_comes_to_rest_without_tombstones_and_markers() {
             world.settle();
         }
         world.check();
-        let (mut keys, mut producers) = (BTreeSet::new(), BTreeSet::new());
+        let (mut keys, mut producers) = (SortedSet::new(), SortedSet::new());
         let mut next = 0;
         while next < end {
             let read = world.h.with_cx(|cx| world.log.read(cx, next, end, 1 << 20, true));

@@ -1,6 +1,5 @@
 //! A pass writes new segments, several old ones in one, as far as the keys are known.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -18,6 +17,7 @@ use crate::log::batch::{newest_timestamp, parse_whole};
 use crate::log::index::{ActiveIndex, relative};
 use crate::log::segment::{Segment, Suffix, cleaned};
 use crate::log::{Log, LogEvent, snapshot, transactions};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::Offset;
 
 impl Log {
@@ -46,7 +46,7 @@ impl Log {
         cx: &mut Cx<'_>,
         known: Option<Vec<snapshot::SnapshotEntry>>,
     ) -> Vec<LogEvent> {
-        let mut producers: BTreeMap<i64, KnownProducer> = BTreeMap::new();
+        let mut producers: SortedMap<i64, KnownProducer> = SortedMap::new();
         // Without a snapshot the producers as they are now have to do.
         let known = known.or_else(|| snapshot::entries(&snapshot::encode(&self.producers)));
         // Those that were forgotten since are not needed.
@@ -96,7 +96,7 @@ impl Log {
         pass.group = group;
         pass.memory.changed = false;
         if forgets {
-            pass.memory.open = BTreeSet::new();
+            pass.memory.open = SortedSet::new();
         }
         (pass.segment, pass.position) = (base, 0);
         // What an earlier pass has left of it is in the way.

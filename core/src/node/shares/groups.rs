@@ -1,6 +1,5 @@
 //! What the groups coordinated here want of share coordinators: that states begin, and that they are forgotten.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::{ErrorCode, Str};
@@ -9,6 +8,7 @@ use crate::edge::Effects;
 use crate::group::{Command, StateChange, Wanted};
 use crate::node::shares::persister::{Asker, Question, Told};
 use crate::node::{Node, Sender};
+use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
 
@@ -54,7 +54,7 @@ impl Node {
                 StateRequest { group: group.clone(), partition: *partition, forgets: true }
             }
         };
-        let open: BTreeSet<_> =
+        let open: SortedSet<_> =
             wanted.iter().map(|(group, wanted, _)| state_request(group, wanted)).collect();
         // An answer counts when what follows from it is committed; until then nothing is asked again.
         self.shares.asked.retain(|asked| open.contains(asked));

@@ -1,7 +1,6 @@
 //! The share-partitions that this broker leads: they are read from the share coordinator when a member comes, and
 //! whatever is decided is written there before it counts.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::{ErrorCode, Str};
@@ -15,6 +14,7 @@ use crate::node::{Delayed, Node};
 use crate::share::coordinator::Read;
 use crate::share::partition::{Acknowledgement, RENEW, SharePartition};
 use crate::share::session::Member;
+use crate::sorted::SortedSet;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 use crate::types::{LeaderEpoch, Offset, SharePartitionKey, TopicIdPartition};
@@ -36,7 +36,7 @@ pub(crate) struct Led {
     decided: Vec<Place>,
     writing: Vec<Place>,
     /// Who waits for something to be available.
-    fetches: BTreeSet<Ticket>,
+    fetches: SortedSet<Ticket>,
 }
 
 impl Led {
@@ -68,7 +68,7 @@ impl Node {
         if !self.shares.partitions.contains_key(key) {
             let life = self.shares.lives;
             self.shares.lives += 1;
-            let (decided, writing, fetches) = (Vec::new(), Vec::new(), BTreeSet::new());
+            let (decided, writing, fetches) = (Vec::new(), Vec::new(), SortedSet::new());
             let led = Led { life, leader_epoch, state: None, begins_in: None, decided, writing, fetches };
             self.shares.partitions.insert(key.clone(), led);
             self.ask_share_coordinator(

@@ -16,9 +16,8 @@ pub(crate) mod offsets;
 mod persister;
 pub(crate) mod serve;
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use crate::share::session;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::types::SharePartitionKey;
 
 pub(crate) use persister::Waiting;
@@ -26,13 +25,13 @@ pub(crate) use persister::Waiting;
 /// What a broker knows of share groups besides their coordinators.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Shares {
-    partitions: BTreeMap<SharePartitionKey, leader::Led>,
+    partitions: SortedMap<SharePartitionKey, leader::Led>,
     /// How many there have been.
     lives: u64,
     pub(crate) sessions: session::ShareSessions,
     pub(crate) persister: persister::Persister,
     /// States that groups of this coordinator have asked to begin or to forget.
-    asked: BTreeSet<groups::StateRequest>,
+    asked: SortedSet<groups::StateRequest>,
 }
 
 impl Shares {

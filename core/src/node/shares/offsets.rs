@@ -3,7 +3,6 @@
 //! Both are served by the group's coordinator, which asks the share coordinators, and the leaders for where their
 //! partitions end.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::{
@@ -23,6 +22,7 @@ use crate::edge::Effects;
 use crate::node::shares::persister::{Asker, LATEST, Question, Told, Waiting};
 use crate::node::{Delayed, Node};
 use crate::share::coordinator::Summary;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
 
@@ -31,11 +31,11 @@ use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
 pub(crate) struct DelayedShareOffsets {
     /// Groups that were described or refused, in order, with their topics.
     pub(crate) groups: Vec<(Str, ErrorCode)>,
-    pub(crate) partitions: BTreeMap<SharePartitionKey, Place>,
+    pub(crate) partitions: SortedMap<SharePartitionKey, Place>,
     /// Answers that have not come yet.
     pub(crate) left: usize,
     /// Where the group is to go on, for an AlterShareGroupOffsets.
-    pub(crate) altering: Option<BTreeMap<SharePartitionKey, Offset>>,
+    pub(crate) altering: Option<SortedMap<SharePartitionKey, Offset>>,
 }
 
 /// What is known of a group in a partition.
@@ -156,8 +156,8 @@ fn message(error: ErrorCode) -> Option<Str> {
 fn by_topic<T>(
     partitions: impl Iterator<Item = (TopicIdPartition, Place)>,
     each: impl Fn(i32, &Place) -> T,
-) -> BTreeMap<(Str, klamm_wire::Uuid), Vec<T>> {
-    let mut topics: BTreeMap<_, Vec<T>> = BTreeMap::new();
+) -> SortedMap<(Str, klamm_wire::Uuid), Vec<T>> {
+    let mut topics: SortedMap<_, Vec<T>> = SortedMap::new();
     for (id, place) in partitions {
         let partition = each(id.partition, &place);
         topics.entry((place.topic, id.topic_id)).or_default().push(partition);

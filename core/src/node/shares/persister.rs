@@ -6,7 +6,7 @@
 //!
 //! Kafka: `DefaultStatePersister`, `PersisterStateManager`.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -27,6 +27,7 @@ use crate::node::{Asked, Lost, Node, Phase, Sender, Task};
 use crate::peer::Outgoing;
 use crate::share::coordinator::{Read, Summary};
 use crate::share::partition::{Outcome, StateBatch, Write};
+use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 use crate::types::{BrokerId, LeaderEpoch, Offset, SHARE_TOPIC, SharePartitionKey, TopicIdPartition};
@@ -147,7 +148,7 @@ impl Node {
         if !self.agenda.take(Sender::Persister) || self.phase >= Phase::Stopping {
             return;
         }
-        let mut requests: BTreeMap<BrokerId, Vec<Waiting>> = BTreeMap::new();
+        let mut requests: SortedMap<BrokerId, Vec<Waiting>> = SortedMap::new();
         let mut later = VecDeque::new();
         for mut waiting in core::mem::take(&mut self.shares.persister.waiting) {
             if !self.is_share_question_open(now, fx, &waiting) {
@@ -235,7 +236,7 @@ impl Node {
     ) {
         self.agenda.send(Sender::Persister);
         let told =
-            answer.map_or_else(|Lost| BTreeMap::new(), |answer| decode_answers(&self.env.image, answer));
+            answer.map_or_else(|Lost| SortedMap::new(), |answer| decode_answers(&self.env.image, answer));
         let mut again = Vec::new();
         for waiting in questions {
             let missing = Err(ErrorCode::NETWORK_EXCEPTION);
@@ -341,9 +342,9 @@ fn write_batch(batch: &StateBatch) -> write::StateBatch {
 fn decode_answers(
     image: &MetadataImage,
     response: Response,
-) -> BTreeMap<TopicIdPartition, Result<Told, ErrorCode>> {
+) -> SortedMap<TopicIdPartition, Result<Told, ErrorCode>> {
     let done = |error: ErrorCode| if error.is_error() { Err(error) } else { Ok(Told::Done) };
-    let mut told = BTreeMap::new();
+    let mut told = SortedMap::new();
     macro_rules! each {
         ($response:expr, $tell:expr) => {
             for topic in $response.results {

@@ -1,6 +1,5 @@
 //! ShareFetch and ShareAcknowledge: first what a member has decided is written, then it is given more.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::batch::Batches;
@@ -15,6 +14,7 @@ use crate::log::{Marker, Read};
 use crate::node::{Delayed, Node};
 use crate::share::partition::{Acknowledgement, AcquireRequest, RENEW, Span};
 use crate::share::session::Member;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
@@ -51,7 +51,7 @@ pub(crate) struct ShareFetching {
     pub(crate) batch_size: usize,
     /// When to answer with what there is.
     pub(crate) deadline: Timestamp,
-    pub(crate) got: BTreeMap<TopicIdPartition, Got>,
+    pub(crate) got: SortedMap<TopicIdPartition, Got>,
 }
 
 /// What a member gets of one partition.
@@ -162,7 +162,7 @@ fn advance(
         node.shares.sessions.end(&delayed.member);
         node.release_shares(now, fx, &delayed.member);
     }
-    let mut changed = BTreeSet::new();
+    let mut changed = SortedSet::new();
     if let Some(mut fetch) = delayed.fetch.take() {
         let waits = delayed.decisions.is_empty()
             && now.monotonic < fetch.deadline
@@ -355,7 +355,7 @@ fn look(
 /// What lies in batches of a log, each with its length in bytes. `aborted` says where transactions begin that were
 /// aborted, by producer.
 fn spans(records: &Records, mut aborted: Vec<(i64, Offset)>) -> Result<Vec<(Span, usize)>, ErrorCode> {
-    let mut open: BTreeSet<i64> = BTreeSet::new();
+    let mut open: SortedSet<i64> = SortedSet::new();
     let begins = |aborted: &mut Vec<(i64, Offset)>, producer_id, until| {
         let before = aborted.len();
         aborted.retain(|(producer, first)| *producer != producer_id || *first > until);

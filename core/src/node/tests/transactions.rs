@@ -2,7 +2,6 @@
 //!
 //! Around the node there are only the addresses of the others; it never started and has no disk.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -31,6 +30,7 @@ use crate::edge::{Channel, Client, ConnId, Effect, Effects, Input, ListenerKind,
 use crate::image::MetadataImage;
 use crate::node::{Delayed, Node, Phase, Question, Sender, Waiter};
 use crate::replica::{Guard, sample};
+use crate::sorted::SortedMap;
 use crate::testing::Stage;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
@@ -50,7 +50,7 @@ const OFFSETS: TopicIdPartition = TopicIdPartition { topic_id: Uuid([2; 16]), pa
 struct Broker {
     node: Node,
     now: Now,
-    asked: BTreeMap<BrokerId, (Channel, i32)>,
+    asked: SortedMap<BrokerId, (Channel, i32)>,
     /// What its client was told of its offsets.
     told: Vec<ErrorCode>,
 }
@@ -89,7 +89,7 @@ impl Broker {
         node.env.image = Arc::new(image);
         node.phase = Phase::Serving;
         let now = Now { monotonic: Timestamp(1_000_000_000), wall_ms: 1_700_000_000_000 };
-        Self { node, now, asked: BTreeMap::new(), told: Vec::new() }
+        Self { node, now, asked: SortedMap::new(), told: Vec::new() }
     }
 
     /// What the node asks of others when this happens.

@@ -9,7 +9,6 @@
 //!
 //! Kafka: `TransactionMarkerChannelManager`, `TransactionMarkerRequestCompletionHandler`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
@@ -21,6 +20,7 @@ use crate::edge::{Channel, Effects, Purpose};
 use crate::flaw::{self, Flaw};
 use crate::node::{Asked, Lost, Node, Phase, Sender};
 use crate::peer::Outgoing;
+use crate::sorted::SortedMap;
 use crate::time::Now;
 use crate::timer::Timer;
 use crate::transaction::{Command, Ending, Marked, Told};
@@ -66,8 +66,8 @@ impl Node {
     }
 
     /// What waits for brokers that can be asked now. `unreachable` is set if something has no leader.
-    fn marker_requests(&mut self, unreachable: &mut bool) -> BTreeMap<BrokerId, MarkerRequest> {
-        let mut requests: BTreeMap<BrokerId, MarkerRequest> = BTreeMap::new();
+    fn marker_requests(&mut self, unreachable: &mut bool) -> SortedMap<BrokerId, MarkerRequest> {
+        let mut requests: SortedMap<BrokerId, MarkerRequest> = SortedMap::new();
         let (image, peers) = (&self.env.image, &self.peers);
         let leader_of = |partition: &TopicPartition| {
             let found = image.topic(&partition.topic)?.partitions.get(&partition.partition)?;
@@ -77,7 +77,7 @@ impl Node {
         for (shard, hosted) in self.transactions.shards.serving_mut() {
             let coordinator_epoch = hosted.soft.coordinator_epoch;
             for (id, ending) in hosted.soft.endings.iter_mut().filter(|(_, ending)| !ending.is_abandoned) {
-                let mut topics: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
+                let mut topics: SortedMap<BrokerId, SortedMap<Str, Vec<i32>>> = SortedMap::new();
                 // What is not in the image was deleted, or is not known yet: a coordinator never knows less than the
                 // producer, whose partitions it has seen in its image before.
                 ending.left.retain(|partition, _| leader_of(partition).is_some());
@@ -202,7 +202,7 @@ impl Node {
     }
 }
 
-fn marker(ending: &Ending, topics: BTreeMap<Str, Vec<i32>>, coordinator_epoch: i32) -> WritableTxnMarker {
+fn marker(ending: &Ending, topics: SortedMap<Str, Vec<i32>>, coordinator_epoch: i32) -> WritableTxnMarker {
     let topic = |(name, partition_indexes)| WritableTxnMarkerTopic { name, partition_indexes };
     WritableTxnMarker {
         producer_id: ending.producer_id,

@@ -6,7 +6,7 @@
 //!
 //! Kafka: `AddPartitionsToTxnManager`.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::add_partitions_to_txn_request::{
@@ -22,6 +22,7 @@ use crate::coordinator::shard_of;
 use crate::edge::{Channel, Effects, Purpose};
 use crate::node::{Asked, Lost, Node, Phase, Sender};
 use crate::peer::Outgoing;
+use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
 use crate::types::{BrokerId, TRANSACTION_TOPIC, TopicPartition};
@@ -67,7 +68,7 @@ pub(crate) struct Verifier {
 /// What one request is to ask: one transaction each.
 #[derive(Default)]
 struct VerificationRequest {
-    transactions: BTreeMap<Str, AddPartitionsToTxnTransaction>,
+    transactions: SortedMap<Str, AddPartitionsToTxnTransaction>,
     asked: Vec<(Question, Timestamp)>,
 }
 
@@ -116,7 +117,7 @@ impl Node {
         if !self.agenda.take(Sender::Verification) || self.phase >= Phase::Stopping {
             return;
         }
-        let mut requests: BTreeMap<BrokerId, VerificationRequest> = BTreeMap::new();
+        let mut requests: SortedMap<BrokerId, VerificationRequest> = SortedMap::new();
         let mut lost = Vec::new();
         for waiting in core::mem::take(&mut self.verifier.waiting) {
             let coordinator = self.coordinator_of(&waiting.question.transactional_id);

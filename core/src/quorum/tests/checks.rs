@@ -1,12 +1,12 @@
 //! What must hold whatever happens.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use super::cluster::{Cluster, Happening};
+use crate::sorted::SortedMap;
 use crate::types::{BrokerId, LeaderEpoch, Offset};
 
 impl Cluster {
@@ -21,7 +21,7 @@ impl Cluster {
             self.blame(format!("epoch {epoch} is led by {me:?} and by {other:?}"));
         }
         let log = &self.places[&id].node.log;
-        let has: BTreeMap<Offset, (LeaderEpoch, &Bytes)> =
+        let has: SortedMap<Offset, (LeaderEpoch, &Bytes)> =
             log.entries().map(|(base, epoch, bytes)| (base, (epoch, bytes))).collect();
         // It may have been elected long ago, while others have gone on without it.
         let earlier = self.committed.iter().filter(|(_, (.., committed_in))| *committed_in < epoch);
@@ -72,7 +72,7 @@ impl Cluster {
         let mut wrong = None;
         for (a, b) in pairs(&self.ids()) {
             let (left, right) = (&self.node(a).log, &self.node(b).log);
-            let others: BTreeMap<Offset, (LeaderEpoch, &Bytes)> =
+            let others: SortedMap<Offset, (LeaderEpoch, &Bytes)> =
                 right.entries().map(|(base, epoch, bytes)| (base, (epoch, bytes))).collect();
             let mut must_match = false;
             for (base, epoch, bytes) in left.entries().collect::<Vec<_>>().into_iter().rev() {

@@ -1,6 +1,5 @@
 //! Nodes, a network between them and a scheduler: everything random comes from the seed.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -19,6 +18,7 @@ use crate::quorum::store::StateVersion;
 use crate::quorum::voters::{Endpoint, Membership, VoterNode, VoterSet};
 use crate::quorum::{Quorum, QuorumRequest, SnapshotId};
 use crate::rng::Rng;
+use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::types::{BrokerId, LeaderEpoch, Offset};
 
@@ -141,27 +141,27 @@ impl Chaos {
 }
 
 pub(super) struct Cluster {
-    pub(super) places: BTreeMap<BrokerId, Place>,
-    pub(super) queue: BTreeMap<(Timestamp, u64), Happening>,
+    pub(super) places: SortedMap<BrokerId, Place>,
+    pub(super) queue: SortedMap<(Timestamp, u64), Happening>,
     pub(super) sequence: u64,
     pub(super) now: Timestamp,
     pub(super) rng: Rng,
-    asks: BTreeMap<u64, Ask>,
+    asks: SortedMap<u64, Ask>,
     pub(super) next_ask: u64,
-    pub(super) cut: BTreeSet<(BrokerId, BrokerId)>,
+    pub(super) cut: SortedSet<(BrokerId, BrokerId)>,
     pub(super) chaos: Chaos,
     pub(super) next_value: u64,
     /// Each epoch's leader: node, life.
-    pub(super) leaders: BTreeMap<LeaderEpoch, (BrokerId, u32)>,
+    pub(super) leaders: SortedMap<LeaderEpoch, (BrokerId, u32)>,
     /// What some node has called committed, by base offset: epoch and bytes of the batch, and the epoch it was
     /// committed in.
-    pub(super) committed: BTreeMap<Offset, (LeaderEpoch, Bytes, LeaderEpoch)>,
-    pub(super) images: BTreeMap<Offset, u64>,
+    pub(super) committed: SortedMap<Offset, (LeaderEpoch, Bytes, LeaderEpoch)>,
+    pub(super) images: SortedMap<Offset, u64>,
     /// What must never be, and is.
     pub(super) violation: Option<String>,
     pub(super) events: u64,
     /// How often something happened, to see that it does.
-    pub(super) seen: BTreeMap<&'static str, u64>,
+    pub(super) seen: SortedMap<&'static str, u64>,
 }
 
 pub(super) fn address(id: BrokerId) -> Address {
@@ -213,7 +213,7 @@ pub(super) fn bootstrap(voters: i32) -> Bytes {
 impl Cluster {
     pub(super) fn new(seed: u64, shape: Shape, chaos: Chaos, flaw: Option<Flaw>) -> Self {
         let mut rng = Rng::new(seed);
-        let mut places = BTreeMap::new();
+        let mut places = SortedMap::new();
         for id in 1..=shape.voters + shape.observers {
             let config = Config { flaw, ..config(id, shape) };
             let mut node = Node::new(config, rng.bits());
@@ -235,21 +235,21 @@ impl Cluster {
         }
         let mut cluster = Self {
             places,
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             sequence: 0,
             now: Timestamp(1_000_000),
             rng,
-            asks: BTreeMap::new(),
+            asks: SortedMap::new(),
             next_ask: 0,
-            cut: BTreeSet::new(),
+            cut: SortedSet::new(),
             chaos,
             next_value: 0,
-            leaders: BTreeMap::new(),
-            committed: BTreeMap::new(),
-            images: BTreeMap::new(),
+            leaders: SortedMap::new(),
+            committed: SortedMap::new(),
+            images: SortedMap::new(),
             violation: None,
             events: 0,
-            seen: BTreeMap::new(),
+            seen: SortedMap::new(),
         };
         for id in cluster.ids() {
             cluster.start(id);

@@ -1,6 +1,5 @@
 //! The files beside a metadata log, over a disk that forgets what was not synced.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -8,6 +7,7 @@ use bytes::Bytes;
 
 use crate::disk::{DirEntry, DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Path, StepDone};
 use crate::rng::Rng;
+use crate::sorted::SortedMap;
 
 #[derive(Clone, Debug, Default)]
 struct File {
@@ -18,8 +18,8 @@ struct File {
 /// One directory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Files {
-    names: BTreeMap<String, usize>,
-    durable_names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
+    durable_names: SortedMap<String, usize>,
     files: Vec<File>,
 }
 

@@ -1,6 +1,5 @@
 //! A follower: what it fetches, appends, cuts and believes.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -19,6 +18,7 @@ use crate::quorum::reply::{self, Standing};
 use crate::quorum::state::Role;
 use crate::quorum::store::EPOCH_MAX;
 use crate::quorum::{Quorum, QuorumRequest, SnapshotId};
+use crate::sorted::SortedSet;
 use crate::types::METADATA_TOPIC_ID;
 
 /// A follower of node 2 in this epoch, whose log has a batch of each of these.
@@ -334,7 +334,7 @@ fn an_observer_asks_everybody_it_has_heard_of() {
         let mut node = Node::new(config, 7);
         node.files.put(&SnapshotId { end: 0, epoch: 0 }.file_name(), &bootstrap(1));
         node.start();
-        let mut asked = BTreeSet::new();
+        let mut asked = SortedSet::new();
         for _ in 0..50 {
             for (to, question, _) in node.asks() {
                 asked.insert(to);

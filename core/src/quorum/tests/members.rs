@@ -1,6 +1,5 @@
 //! Voters that stand in the log: found, added, removed, moved.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -19,6 +18,7 @@ use crate::format::InitialVoter;
 use crate::quorum::store::{QUORUM_STATE, StateVersion, StoredState};
 use crate::quorum::voters::{Membership, VoterHistory};
 use crate::quorum::{QuorumRequest, SnapshotId, bootstrap_file, initial_voters_file};
+use crate::sorted::SortedSet;
 use crate::time::Timestamp;
 use crate::types::BrokerId;
 
@@ -509,7 +509,7 @@ fn finds_the_quorum(remembered: Option<BrokerId>) {
     if let Some(leader) = remembered {
         node.request(1, 1, begin(2, leader, 5));
     }
-    let mut asked = BTreeSet::new();
+    let mut asked = SortedSet::new();
     while node.quorum.leader() != (Some(5), 9) {
         for (to, question, _) in node.asks() {
             if let QuorumRequest::Find { .. } = question {

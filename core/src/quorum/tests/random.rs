@@ -1,10 +1,10 @@
 //! Many nodes under everything that can happen to them, from seeds.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 
 use super::cluster::{Chaos, Cluster, Shape};
 use crate::flaw::Flaw;
+use crate::sorted::SortedMap;
 
 const THREE: Shape = Shape { voters: 3, observers: 1, is_dynamic: false };
 const FIVE: Shape = Shape { voters: 5, observers: 0, is_dynamic: false };
@@ -55,7 +55,7 @@ fn live(seed: u64, shape: Shape, chaos: Chaos, flaw: Option<Flaw>) -> Cluster {
 
 /// Runs these seeds and wants each of these things to have happened.
 fn campaign(seeds: u64, shape: Shape, chaos: Chaos, wanted: &[&str]) {
-    let mut seen: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut seen: SortedMap<&str, u64> = SortedMap::new();
     for seed in 0..seeds {
         let cluster = live(seed, shape, chaos, None);
         assert_eq!(cluster.violation, None, "seed {seed} of {shape:?} under {chaos:?}");

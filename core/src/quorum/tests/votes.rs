@@ -1,6 +1,5 @@
 //! Votes and pre-votes, as a voter gives them and as a candidate gathers them.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use klamm_wire::ErrorCode;
@@ -13,6 +12,7 @@ use crate::quorum::QuorumRequest;
 use crate::quorum::reply::{self, Standing};
 use crate::quorum::state::Role;
 use crate::quorum::store::{EPOCH_MAX, QUORUM_STATE, StoredState};
+use crate::sorted::SortedSet;
 use crate::types::BrokerId;
 
 fn voter() -> Node {
@@ -174,7 +174,7 @@ fn who_gives_no_vote_waits_no_longer_for_it() {
 /// Goal: voters that wait for the same thing do not stand at once, and none stands too early.
 #[test]
 fn voters_differ_in_when_they_stand() {
-    let deadlines: BTreeSet<_> = (0..50)
+    let deadlines: SortedSet<_> = (0..50)
         .map(|seed| {
             let mut node = Node::new(config(1, THREE), seed);
             node.start();

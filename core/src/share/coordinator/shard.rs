@@ -1,6 +1,5 @@
 //! One shard of the share coordinator: the states whose keys hash to one partition of `__share_group_state`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Bound;
@@ -17,6 +16,7 @@ use crate::coordinator::{Decision, ReplicatedState};
 use crate::cx::Cx;
 use crate::flaw::Flaw;
 use crate::share::partition::{StateBatch, Write};
+use crate::sorted::SortedMap;
 use crate::types::{LeaderEpoch, Offset, SharePartitionKey};
 
 /// What is asked of a shard.
@@ -40,9 +40,9 @@ pub(crate) enum Command {
 /// The replicated state: what the records of the partition add up to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ShareShard {
-    states: BTreeMap<SharePartitionKey, ShareState>,
+    states: SortedMap<SharePartitionKey, ShareState>,
     /// Where the newest snapshot of each state lies. Nothing before it says anything about that state.
-    snapshots: BTreeMap<SharePartitionKey, Offset>,
+    snapshots: SortedMap<SharePartitionKey, Offset>,
 }
 
 type Decided = Decision<Record, ShareAnswer>;

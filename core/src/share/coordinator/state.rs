@@ -1,10 +1,10 @@
 //! How far a group is in a partition, as the share coordinator keeps it.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::cx::Cx;
 use crate::share::partition::{Outcome, StateBatch};
+use crate::sorted::SortedSet;
 use crate::types::{LeaderEpoch, Offset};
 
 /// The start offset of a group that has not begun.
@@ -79,7 +79,7 @@ pub(super) fn combine(known: &[StateBatch], said: &[StateBatch], start: Offset) 
     let lists = [known, said];
     let borders =
         lists.iter().flat_map(|list| list.iter()).flat_map(|it| [it.first, it.last.saturating_add(1)]);
-    let borders: BTreeSet<Offset> = borders.map(|border| border.max(start)).collect();
+    let borders: SortedSet<Offset> = borders.map(|border| border.max(start)).collect();
     let borders: Vec<Offset> = borders.into_iter().collect();
     let mut next = [0, 0];
     let mut combined: Vec<StateBatch> = Vec::with_capacity(borders.len());
@@ -125,7 +125,7 @@ pub(super) fn in_order(mut batches: Vec<StateBatch>) -> Vec<StateBatch> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use alloc::collections::BTreeMap;
+    use crate::sorted::SortedMap;
 
     /// Goal: writes may come in any order and more than once, and lead to the same. Method: all of a few random ones,
     /// record by record.
@@ -145,14 +145,14 @@ mod tests {
                 }
                 said.push(in_order(batches));
             }
-            let expand = |batches: &[StateBatch]| -> BTreeMap<Offset, (Outcome, i16)> {
+            let expand = |batches: &[StateBatch]| -> SortedMap<Offset, (Outcome, i16)> {
                 let each = |it: &StateBatch| {
                     let fate = (it.outcome, it.deliveries);
                     (it.first..=it.last).map(move |offset| (offset, fate))
                 };
                 batches.iter().flat_map(each).collect()
             };
-            let mut expected: BTreeMap<Offset, (Outcome, i16)> = BTreeMap::new();
+            let mut expected: SortedMap<Offset, (Outcome, i16)> = SortedMap::new();
             for (offset, it) in
                 said.iter().flat_map(|batches| expand(batches)).filter(|(offset, _)| *offset >= 3)
             {

@@ -8,7 +8,6 @@ mod ends;
 mod golden;
 mod producers;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -24,6 +23,7 @@ use crate::connection::Ticket;
 use crate::coordinator::{Hosted, ReplicatedState, Submitted};
 use crate::edge::ConnId;
 use crate::image::TRANSACTION_VERSION;
+use crate::sorted::SortedMap;
 use crate::testing::Stage;
 use crate::transaction::state::{EPOCH_MAX, Transaction};
 use crate::transaction::{
@@ -48,7 +48,7 @@ struct Shard {
     tickets: u64,
     fresh: i64,
     hold_commits: bool,
-    answers: BTreeMap<Ticket, TransactionAnswer>,
+    answers: SortedMap<Ticket, TransactionAnswer>,
 }
 
 impl Shard {
@@ -63,7 +63,7 @@ impl Shard {
             tickets: 0,
             fresh: 1000,
             hold_commits: false,
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
         };
         shard.restart();
         shard

@@ -1,6 +1,8 @@
 //! What the client of a path does, and what becomes of each of its requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use klamm_core::sorted::SortedMap;
+
+use std::collections::VecDeque;
 
 use stateright::Model as _;
 
@@ -62,7 +64,7 @@ impl Act {
 pub(super) struct Acts {
     pub(super) acts: Vec<Act>,
     /// Steps at which power was lost, each with the step since which something was not synced.
-    pub(super) unsynced: BTreeMap<usize, usize>,
+    pub(super) unsynced: SortedMap<usize, usize>,
     /// Steps at which the process ended.
     pub(super) restarts: Vec<usize>,
     /// The world behind the last step.
@@ -77,7 +79,7 @@ impl Acts {
         let start = |model: &Model| model.init_states().swap_remove(0);
         let mut found = Self {
             acts: Vec::new(),
-            unsynced: BTreeMap::new(),
+            unsynced: SortedMap::new(),
             restarts: Vec::new(),
             end: start(model),
             usual_end: Some(start(usual)),
@@ -167,8 +169,8 @@ impl Acts {
 /// Requests on their way, and those that wait for an answer, by connection.
 #[derive(Default)]
 struct Follow {
-    under_way: BTreeMap<LinkId, VecDeque<usize>>,
-    waiting: BTreeMap<LinkId, VecDeque<usize>>,
+    under_way: SortedMap<LinkId, VecDeque<usize>>,
+    waiting: SortedMap<LinkId, VecDeque<usize>>,
     unsynced_since: Option<usize>,
 }
 

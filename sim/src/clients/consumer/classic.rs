@@ -10,9 +10,8 @@
 //!
 //! Source: KIP-345 (static members), KIP-429 (cooperative rebalancing), KIP-848 (online upgrade and downgrade).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::{BufMut, Bytes, BytesMut};
+use klamm_core::sorted::{SortedMap, SortedSet};
 use klamm_core::types::TopicPartition;
 use klamm_wire::messages::consumer_protocol_assignment::TopicPartition as Assigned;
 use klamm_wire::messages::consumer_protocol_subscription::TopicPartition as Owned;
@@ -63,8 +62,8 @@ fn read<M: Message>(bytes: &Bytes) -> Option<M> {
     M::decode(&mut Decoder::new(bytes.get(2..).map(|body| bytes.slice_ref(body))?), VERSION).ok()
 }
 
-fn by_topic(names: impl Iterator<Item = TopicPartition>) -> BTreeMap<Str, Vec<i32>> {
-    let mut topics: BTreeMap<Str, Vec<i32>> = BTreeMap::new();
+fn by_topic(names: impl Iterator<Item = TopicPartition>) -> SortedMap<Str, Vec<i32>> {
+    let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
     for name in names {
         topics.entry(name.topic).or_default().push(name.partition);
     }
@@ -131,7 +130,7 @@ impl Consumer {
         }
         let mut ids: Vec<&Str> = answer.members.iter().map(|member| &member.member_id).collect();
         ids.sort_unstable();
-        let mut owners: BTreeMap<TopicPartition, BTreeSet<&Str>> = BTreeMap::new();
+        let mut owners: SortedMap<TopicPartition, SortedSet<&Str>> = SortedMap::new();
         for member in &answer.members {
             let said: Option<ConsumerProtocolSubscription> = read(&member.metadata);
             for owned in said.into_iter().flat_map(|said| said.owned_partitions) {
@@ -170,7 +169,7 @@ impl Consumer {
     ) {
         let read: Option<ConsumerProtocolAssignment> = read(assignment);
         let topics = read.into_iter().flat_map(|read| read.assigned_partitions);
-        let mut given: BTreeSet<(Uuid, i32)> = BTreeSet::new();
+        let mut given: SortedSet<(Uuid, i32)> = SortedSet::new();
         for topic in topics {
             let Some(id) = ledger.topics.get(&topic.topic).and_then(|facts| facts.id) else {
                 // Who leads may give out topics that are only being created.

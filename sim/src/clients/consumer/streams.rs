@@ -5,8 +5,7 @@
 //!
 //! Source: KIP-1071.
 
-use std::collections::BTreeSet;
-
+use klamm_core::sorted::SortedSet;
 use klamm_wire::messages::streams_group_heartbeat_request::{Subtopology, TaskIds, Topology};
 use klamm_wire::messages::streams_group_heartbeat_response::TaskIds as GivenIds;
 use klamm_wire::messages::{Request, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
@@ -79,8 +78,8 @@ impl Consumer {
         Some(Heard { epoch: answer.member_epoch, interval_ms: answer.heartbeat_interval_ms, given })
     }
 
-    fn partitions_of(&self, tasks: &[GivenIds], ledger: &Ledger) -> Option<BTreeSet<(Uuid, i32)>> {
-        let mut given = BTreeSet::new();
+    fn partitions_of(&self, tasks: &[GivenIds], ledger: &Ledger) -> Option<SortedSet<(Uuid, i32)>> {
+        let mut given = SortedSet::new();
         for task in tasks {
             let place: usize = task.subtopology_id.parse().expect("subtopologies are numbered");
             let id = ledger.topics.get(&self.config.topics[place])?.id?;

@@ -1,11 +1,10 @@
 //! Where one has to log in: on each connection, before anything else is said there.
 
-use std::collections::BTreeMap;
-
 use klamm_core::Rng;
 use klamm_core::security::sasl::{
     AUTHENTICATE_VERSION, Credentials, HANDSHAKE_VERSION, Login, Mechanism, Next, Scram, draw_nonce,
 };
+use klamm_core::sorted::SortedMap;
 use klamm_wire::frame::RequestHeader;
 use klamm_wire::messages::Request;
 use klamm_wire::{ApiKey, Secret, Str};
@@ -24,7 +23,7 @@ pub(in super::super) const SCRAM: Scram = Scram::Sha256;
 pub(super) struct Door {
     /// `None` for who has nothing to show yet.
     credentials: Option<Credentials>,
-    logins: BTreeMap<Link, Login>,
+    logins: SortedMap<Link, Login>,
     random: Stream,
 }
 
@@ -32,7 +31,7 @@ impl Door {
     /// For a client with this number; `user` shows a password, anybody else has to be [given](Self::give) a token.
     pub(super) fn new(seed: u64, number: u64, user: Option<&str>) -> Self {
         let credentials = user.map(|user| credentials(user.into(), password_of(0), false));
-        Self { credentials, logins: BTreeMap::new(), random: Stream::numbered(seed, "door", number) }
+        Self { credentials, logins: SortedMap::new(), random: Stream::numbered(seed, "door", number) }
     }
 
     /// A delegation token to show from now on.

@@ -6,9 +6,8 @@
 //!
 //! Source: KIP-848 (consumers), KIP-1071 (Kafka Streams), KIP-932 (share groups).
 
-use std::collections::BTreeMap;
-
 use bytes::{BufMut, Bytes, BytesMut};
+use klamm_core::sorted::SortedMap;
 use klamm_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use klamm_wire::messages::consumer_protocol_assignment::TopicPartition as Assigned;
 use klamm_wire::messages::streams_group_heartbeat_request::{Subtopology, TaskIds, Topology};
@@ -32,7 +31,7 @@ const LEAVES: i32 = -1;
 const VERSION: i16 = 1;
 
 /// Topics with their partitions.
-type ByTopic = BTreeMap<Str, Vec<i32>>;
+type ByTopic = SortedMap<Str, Vec<i32>>;
 
 impl Actor {
     fn protocol(&self) -> Protocol {

@@ -13,12 +13,13 @@
 mod answers;
 mod requests;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 
 use klamm_wire::{ErrorCode, Str};
 
 use super::{Effects, Producer, ProducerConfig, ProducerOutcome, SendError};
 use crate::ClientEffect;
+use klamm_common::sorted::SortedSet;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
@@ -67,7 +68,7 @@ enum State {
 pub(super) enum Step {
     Init,
     /// These partitions become part of the transaction (version 1).
-    AddPartitions(BTreeSet<TopicPartition>),
+    AddPartitions(SortedSet<TopicPartition>),
     /// The offsets of this group become part of the transaction (version 1).
     AddOffsets(Str),
     /// To the coordinator of the group.
@@ -85,9 +86,9 @@ pub(super) struct Transaction {
     /// Which protocol this transaction is spoken in: 1 or 2.
     version: i16,
     /// Partitions that the coordinator has taken in (version 1).
-    partitions: BTreeSet<TopicPartition>,
+    partitions: SortedSet<TopicPartition>,
     /// Groups whose offsets the coordinator has taken in (version 1).
-    groups: BTreeSet<Str>,
+    groups: SortedSet<Str>,
     /// Not yet written, in order.
     offsets: VecDeque<GroupOffsets>,
     /// Some broker may know of the transaction, so it has to be ended.
@@ -116,8 +117,8 @@ impl Transaction {
             id: config.transactional_id.clone()?,
             state: State::New,
             version: 1,
-            partitions: BTreeSet::new(),
-            groups: BTreeSet::new(),
+            partitions: SortedSet::new(),
+            groups: SortedSet::new(),
             offsets: VecDeque::new(),
             is_known: false,
             has_doubts: false,

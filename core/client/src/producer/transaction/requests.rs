@@ -1,6 +1,5 @@
 //! What is asked of coordinators.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use klamm_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -18,6 +17,7 @@ use crate::cluster::Coordinated;
 use crate::producer::identity::ProducerIdAndEpoch;
 use crate::producer::{Effects, Producer, Tag};
 use crate::{Lane, NodeRef};
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::TopicPartition;
 
@@ -61,7 +61,7 @@ impl Producer {
     }
 
     /// Partitions with records that the coordinator has not heard of (version 1).
-    fn unknown_partitions(&self) -> BTreeSet<TopicPartition> {
+    fn unknown_partitions(&self) -> SortedSet<TopicPartition> {
         let transaction = self.transaction.as_ref().expect("asked of transactions");
         let written = self.partitions.iter().filter(|(_, queue)| !queue.batches.is_empty());
         let unknown = written.filter(|(partition, _)| !transaction.partitions.contains(partition));
@@ -162,7 +162,7 @@ impl Producer {
                 .into()
             }
             Step::AddPartitions(partitions) => {
-                let mut topics: BTreeMap<Str, Vec<i32>> = BTreeMap::new();
+                let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
                 for name in partitions {
                     topics.entry(name.topic.clone()).or_default().push(name.partition);
                 }
@@ -213,7 +213,7 @@ impl Producer {
 }
 
 fn offset_topics(offsets: &GroupOffsets) -> Vec<TxnOffsetCommitRequestTopic> {
-    let mut topics: BTreeMap<Str, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
+    let mut topics: SortedMap<Str, Vec<TxnOffsetCommitRequestPartition>> = SortedMap::new();
     for (name, (offset, leader_epoch)) in &offsets.offsets {
         topics.entry(name.topic.clone()).or_default().push(TxnOffsetCommitRequestPartition {
             partition_index: name.partition,
