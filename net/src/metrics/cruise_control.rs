@@ -72,7 +72,8 @@ fn traffic(text: &mut Text, recent: &Recent) {
         .now
         .topics
         .iter()
-        .map(|(topic, traffic)| (name(topic), traffic, recent.before.topics.get(topic)))
+        .enumerate()
+        .map(|(place, (topic, traffic))| (name(topic), traffic, recent.before.topics.get(topic, place)))
         .collect();
     for (name, pick) in RATES {
         let rate = recent.rate(pick(&recent.now.total), pick(&recent.before.total));

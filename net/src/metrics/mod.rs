@@ -14,9 +14,12 @@ mod recent;
 mod strimzi;
 mod text;
 
+use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use bytes::Bytes;
 
 use crate::platform::Platform;
 use crate::web::Window;
@@ -37,6 +40,8 @@ pub(crate) struct Metrics<P: Platform> {
     meters: Arc<Meters>,
     memory: Arc<Mutex<Memory>>,
     commits: Arc<Mutex<Commits>>,
+    /// The text of the last answer that has been sent. Fresh memory for 30 MB costs as much as writing them.
+    spare: Arc<Mutex<String>>,
     /// Somebody has asked how groups do: their commits are looked at from then on.
     is_watching: Arc<AtomicBool>,
     /// Whose turn it is: figures that are read twice at once would cost twice, and tell the same.
@@ -50,17 +55,21 @@ impl<P: Platform> Metrics<P> {
             meters,
             memory: Arc::default(),
             commits: Arc::default(),
+            spare: Arc::default(),
             is_watching: Arc::default(),
             turn: Arc::default(),
         }
     }
 
     /// All figures in the text format; `None` if the node does not answer.
-    pub(crate) async fn text(&self) -> Option<String> {
+    pub(crate) async fn text(&self) -> Option<Bytes> {
         let _turn = self.turn.lock().await;
         let reading = collect::collect(&self.window, &self.meters).await?;
         let (memory, commits, now_ms) = (self.memory.clone(), self.commits.clone(), self.wall_ms());
-        Some(self.window.platform().compute(move || write(reading, &memory, &commits, now_ms)).await)
+        let spare = mem::take(&mut *lock(&self.spare));
+        let text =
+            self.window.platform().compute(move || write(reading, &memory, &commits, now_ms, spare)).await;
+        Some(Bytes::from_owner(Lent { text, spare: self.spare.clone() }))
     }
 
     /// The wall clock, in milliseconds.
@@ -97,6 +106,24 @@ impl<P: Platform> Metrics<P> {
     }
 }
 
+/// An answer whose memory serves the next one when it has been sent.
+struct Lent {
+    text: String,
+    spare: Arc<Mutex<String>>,
+}
+
+impl AsRef<[u8]> for Lent {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+}
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        *lock(&self.spare) = mem::take(&mut self.text);
+    }
+}
+
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -108,7 +135,13 @@ const TOPIC_BYTES: usize = 1600;
 /// Bytes that a group takes for each partition that it reads.
 const READ_BYTES: usize = 500;
 
-fn write(mut reading: Reading, memory: &Mutex<Memory>, commits: &Mutex<Commits>, now_ms: i64) -> String {
+fn write(
+    mut reading: Reading,
+    memory: &Mutex<Memory>,
+    commits: &Mutex<Commits>,
+    now_ms: i64,
+    spare: String,
+) -> String {
     reading.process = Process::read();
     let recent = lock(memory).compare(&reading);
     let mut commits = lock(commits);
@@ -117,7 +150,7 @@ fn write(mut reading: Reading, memory: &Mutex<Memory>, commits: &Mutex<Commits>,
     let partitions = reading.partitions.len() + 64;
     let used = recent.now.topics.len();
     let bytes = partitions * PARTITION_BYTES + used * TOPIC_BYTES + read * READ_BYTES;
-    let mut text = Text::with_capacity(bytes);
+    let mut text = Text::with_room(bytes, spare);
     // A dozen figures of a partition have the same ones.
     let names = reading.partitions.iter().map(|it| Labels::of_partition(&it.topic, it.id.partition));
     let names: Vec<Labels> = names.collect();

@@ -1,6 +1,6 @@
 //! What has happened lately: some of the names that people's tools ask for are rates and quantiles of the last minute.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use klamm_core::figures::{Histogram, RequestKind, RequestTimes, Traffic};
@@ -17,7 +17,7 @@ const MINUTE: f64 = 60.0;
 pub(super) struct Sample {
     /// Monotonic, in seconds.
     pub(super) at: f64,
-    pub(super) topics: BTreeMap<Str, Traffic>,
+    pub(super) topics: Topics,
     pub(super) total: Traffic,
     pub(super) requests: BTreeMap<RequestKind, RequestTimes>,
     pub(super) syncs: Histogram,
@@ -26,6 +26,39 @@ pub(super) struct Sample {
     pub(super) log_end_offset: i64,
     /// Processor time of logic and of the network, in seconds.
     pub(super) busy: (f64, f64),
+}
+
+/// The traffic of topics, in the order in which they were met. Ten thousand names take longer to sort than to write.
+#[derive(Debug, Default)]
+pub(super) struct Topics {
+    all: Vec<(Str, Traffic)>,
+    places: HashMap<Str, usize>,
+}
+
+impl Topics {
+    pub(super) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&Str, &Traffic)> {
+        self.all.iter().map(|(topic, traffic)| (topic, traffic))
+    }
+
+    /// Of a topic that is expected at that place: from one sample to the next, most stay where they are.
+    pub(super) fn get(&self, topic: &Str, expected: usize) -> Option<&Traffic> {
+        match self.all.get(expected) {
+            Some((name, traffic)) if name == topic => Some(traffic),
+            _ => self.places.get(topic).map(|place| &self.all[*place].1),
+        }
+    }
+
+    fn add(&mut self, topic: &Str, traffic: &Traffic) {
+        let place = *self.places.entry(topic.clone()).or_insert(self.all.len());
+        match self.all.get_mut(place) {
+            Some((_, sum)) => sum.add(traffic),
+            None => self.all.push((topic.clone(), *traffic)),
+        }
+    }
 }
 
 /// Samples of the past, and what was told last.
@@ -80,7 +113,9 @@ impl Memory {
     }
 
     fn sample(&self, reading: &Reading) -> Sample {
-        let mut topics: BTreeMap<Str, Traffic> = BTreeMap::new();
+        let expected = self.told.topics.len();
+        let mut topics =
+            Topics { all: Vec::with_capacity(expected), places: HashMap::with_capacity(expected) };
         let here = reading.partitions.iter().filter(|partition| partition.id != METADATA_PARTITION);
         let here = here.map(|partition| (&partition.topic, &partition.traffic));
         // As with Kafka, a topic has figures of its own once somebody has used it.
@@ -88,15 +123,12 @@ impl Memory {
         for (topic, traffic) in
             here.chain(reading.departed.iter().map(|(topic, traffic)| (topic, traffic))).filter(is_used)
         {
-            match topics.get_mut(topic) {
-                Some(sum) => sum.add(traffic),
-                None => drop(topics.insert(topic.clone(), *traffic)),
-            }
+            topics.add(topic, traffic);
         }
         // Those topics included that are gone.
         let mut total = self.told.total;
-        for (topic, traffic) in &mut topics {
-            let told = self.told.topics.get(topic).copied().unwrap_or_default();
+        for (place, (topic, traffic)) in topics.all.iter_mut().enumerate() {
+            let told = self.told.topics.get(topic, place).copied().unwrap_or_default();
             traffic.at_least(&told);
             total.add(&traffic.since(&told));
         }

@@ -18,9 +18,11 @@ pub(super) enum Kind {
 pub(super) struct Text(String);
 
 impl Text {
-    /// Room for an answer of this size.
-    pub(super) fn with_capacity(bytes: usize) -> Self {
-        Self(String::with_capacity(bytes))
+    /// Room for an answer of this size: that of an earlier answer, unless it is too small or twice as large.
+    pub(super) fn with_room(bytes: usize, mut earlier: String) -> Self {
+        earlier.clear();
+        let fits = (bytes..2 * bytes).contains(&earlier.capacity());
+        Self(if fits { earlier } else { String::with_capacity(bytes + bytes / 8) })
     }
 
     /// Begins a name. `help` is one line.
