@@ -6,6 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::io;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::ops::Deref;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -301,6 +302,17 @@ impl Runtime {
     pub fn platform(&self) -> OverTls<TokioPlatform> {
         let _inside = self.enter();
         OverTls::new(TokioPlatform::current(), self.tls.clone()).with_tickets(self.tickets.clone())
+    }
+
+    /// Runs a future to its end. Tokio is given one type for all of them, since it is compiled once for each.
+    pub fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
+        let mut output = None;
+        self.block_on_any(pin!(async { output = Some(future.await) }));
+        output.expect("the future has ended")
+    }
+
+    fn block_on_any(&self, future: Pin<&mut dyn Future<Output = ()>>) {
+        self.deref().block_on(future);
     }
 
     /// Who starts clients there.

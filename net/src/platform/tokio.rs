@@ -4,6 +4,7 @@ use std::fs::File;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -31,6 +32,19 @@ impl TokioPlatform {
     pub fn current() -> Self {
         Self { runtime: Handle::current(), origin: Instant::now() }
     }
+
+    fn spawn_boxed(&self, task: Task) {
+        self.runtime.spawn(task);
+    }
+}
+
+/// Every task has this type: the compiler makes a copy of tokio's machinery for each type that is spawned.
+type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
+
+fn spawn_thread(name: &str, task: Task) -> io::Result<()> {
+    let runtime = Builder::new_current_thread().enable_time().build()?;
+    std::thread::Builder::new().name(name.into()).spawn(move || runtime.block_on(task))?;
+    Ok(())
 }
 
 impl Platform for TokioPlatform {
@@ -81,13 +95,11 @@ impl Platform for TokioPlatform {
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.runtime.spawn(task);
+        self.spawn_boxed(Box::pin(task));
     }
 
     fn spawn_thread(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
-        let runtime = Builder::new_current_thread().enable_time().build()?;
-        std::thread::Builder::new().name(name.into()).spawn(move || runtime.block_on(task))?;
-        Ok(())
+        spawn_thread(name, Box::pin(task))
     }
 
     async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
@@ -103,7 +115,7 @@ impl Platform for TokioPlatform {
 
     fn spawn_logic(&self, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
         if self.runtime.runtime_flavor() == RuntimeFlavor::CurrentThread {
-            self.runtime.spawn(task);
+            self.spawn(task);
             return Ok(());
         }
         self.spawn_thread("klamm-logic", task)
