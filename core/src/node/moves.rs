@@ -454,7 +454,8 @@ impl Node {
         self.directories[usize::from(from)].held -= 1;
         self.directories[usize::from(to)].held += 1;
         let is_copy = self.directories[usize::from(from)].is_online();
-        self.reopen(now, fx, id, to, is_copy);
+        let is_taken_for_whole = is_copy && self.env.config.has_flaw(Flaw::MovedReplicaLacksEnd);
+        self.reopen(now, fx, id, to, is_copy && !is_taken_for_whole);
     }
 
     /// A copy lacks what its disk had synced, and nobody has relied on it yet: the replica moves back to where its log still is. If that
