@@ -16,10 +16,13 @@ const PAGE: &str = include_str!("../../docs/security.md");
 /// The commands of a text, block by block, with ports of this process.
 fn blocks(text: &str) -> Vec<String> {
     let block = |text: &str| text.split_once("\n```").expect("it ends").0.to_owned();
-    // 9091 and 9191 become five digits: nothing else of this machine listens there.
-    let base = 2100 + std::process::id() % 900;
-    let ports =
-        |text: String| text.replace("919", &(base + 900).to_string()).replace("909", &base.to_string());
+    // 9091 and 9191 become five digits, below 32768: from there on the system gives ports to connections, and to other tests.
+    let base = 1100 + std::process::id() % 900;
+    let ports = |text: String| {
+        let parts: Vec<String> =
+            text.split("919").map(|part| part.replace("909", &base.to_string())).collect();
+        parts.join(&(base + 900).to_string())
+    };
     text.split("```sh\n").skip(1).map(block).map(ports).collect()
 }
 
@@ -52,6 +55,14 @@ impl Drop for Nodes {
     }
 }
 
+/// What a node has said. One that still runs is ended.
+fn log_of(node: &mut Child) -> String {
+    let _ = node.kill();
+    let mut log = String::new();
+    node.stderr.as_mut().expect("piped").read_to_string(&mut log).expect("text");
+    log
+}
+
 /// Goal: whoever follows the page has a secured cluster, and every other command on it does what it says. Method: all of them, in their
 /// order.
 #[test]
@@ -67,7 +78,7 @@ fn the_page_makes_a_secured_cluster() {
     for node in &mut nodes.0 {
         let mut line = String::new();
         BufReader::new(node.stdout.as_mut().expect("piped")).read_line(&mut line).expect("it can be read");
-        assert!(line.contains("address"), "a node has not become ready: {line}");
+        assert!(line.contains("address"), "a node has not become ready: {line}{}", log_of(node));
     }
     shell(directory, &admin);
     assert!(shell(directory, &alice).ends_with("hello\n"));
@@ -98,8 +109,7 @@ fn the_page_makes_a_secured_cluster() {
     }
     for node in &mut nodes.0 {
         assert_eq!(node.wait().expect("it ends").code(), Some(0));
-        let mut log = String::new();
-        node.stderr.as_mut().expect("piped").read_to_string(&mut log).expect("text");
+        let log = log_of(node);
         assert!(!log.contains("-secret") && !log.contains("guess"), "a password is in the log: {log}");
     }
 }
