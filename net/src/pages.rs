@@ -68,13 +68,13 @@ impl LocalPages {
 #[derive(Clone, Copy, Debug)]
 pub struct Visitor(pub SocketAddr);
 
-type Answered = Pin<Box<dyn Future<Output = ()> + Send>>;
-type Asked = Box<dyn FnOnce(&Node) + Send>;
+type Inspected = Pin<Box<dyn Future<Output = ()> + Send>>;
+type Inspection = Box<dyn FnOnce(&Node) + Send>;
 
 /// A node, seen from its pages.
 #[derive(Clone)]
 pub struct NodeView {
-    ask: Arc<dyn Fn(Asked) -> Answered + Send + Sync>,
+    ask: Arc<dyn Fn(Inspection) -> Inspected + Send + Sync>,
     meters: Arc<Meters>,
 }
 
@@ -86,7 +86,7 @@ impl fmt::Debug for NodeView {
 
 impl NodeView {
     pub(crate) fn new<P: Platform>(window: Window<P>, meters: Arc<Meters>) -> Self {
-        let ask = move |read: Asked| -> Answered {
+        let ask = move |read: Inspection| -> Inspected {
             let window = window.clone();
             // Without an answer, the other end of what `read` sends to is gone.
             Box::pin(async move { window.look(read).await.unwrap_or_default() })

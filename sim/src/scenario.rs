@@ -23,7 +23,7 @@ mod words;
 pub use actor::Actor;
 pub(crate) use by_hand::{read_by_hand, send_by_hand};
 pub use library::{all, find};
-pub(crate) use measure::{Asked, Measure};
+pub(crate) use measure::{Measure, Measurement};
 pub use parse::parse;
 pub(crate) use parse::{Names, Reader};
 pub use play::{Staging, compare, play, play_as};

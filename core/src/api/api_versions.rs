@@ -8,7 +8,7 @@ use klamm_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, Response};
 use klamm_wire::{ApiKey, ErrorCode};
 
 use super::{Row, TABLE};
-use crate::connection::{Answer, Call};
+use crate::connection::{Call, Ending};
 use crate::controller::{FEATURES, Feature};
 use crate::edge::{Effects, ListenerKind};
 use crate::image::{KRAFT_VERSION, MetadataImage};
@@ -29,7 +29,7 @@ pub(crate) fn handle(
     request: ApiVersionsRequest,
 ) -> Option<Response> {
     if !ApiKey::ApiVersions.valid_versions().contains(&call.api_version) {
-        let answer = Answer::InVersion(0, unsupported().into());
+        let answer = Ending::InVersion(0, unsupported().into());
         node.connections.answer(fx, call.ticket, answer);
         return None;
     }

@@ -14,7 +14,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::access;
 use super::current_leader::{self, At, CurrentLeaders};
-use crate::connection::{Answer, Call, Ticket};
+use crate::connection::{Call, Ending, Ticket};
 use crate::edge::{CloseReason, Effect, Effects, Request};
 use crate::job::Job;
 use crate::node::{Delayed, Node, Question, Waiter};
@@ -406,7 +406,7 @@ fn finish(node: &mut Node, fx: &mut Effects, ticket: Ticket, mut delayed: Delaye
     }
     let answers = delayed.response.responses.iter().flat_map(|topic| &topic.partition_responses);
     let failed = answers.into_iter().any(|answer| answer.error_code != ErrorCode::NONE);
-    node.connections.answer(fx, ticket, Answer::Silence);
+    node.connections.answer(fx, ticket, Ending::Silence);
     if failed {
         node.close_connection(fx, ticket.connection, CloseReason::SilentProduceFailed);
     }

@@ -13,7 +13,7 @@ use klamm_wire::metadata_records::MetadataRecord;
 use klamm_wire::{ErrorCode, Secret, Str};
 
 use crate::config::MechanismConfig;
-use crate::connection::{Answer, Call, Login, Session, Ticket};
+use crate::connection::{Call, Ending, Login, Session, Ticket};
 use crate::edge::{Admission, CloseReason, Effect, Effects, Negotiated};
 use crate::event::Event;
 use crate::flaw::Flaw;
@@ -373,6 +373,6 @@ fn refuse(
 
 /// Whoever was refused has waited for long enough. Who sends tokens without requests is told by the end of the connection.
 pub(crate) fn on_refused(node: &mut Node, fx: &mut Effects, ticket: Ticket, response: Option<Response>) {
-    node.connections.answer(fx, ticket, response.map_or(Answer::Silence, Answer::Response));
+    node.connections.answer(fx, ticket, response.map_or(Ending::Silence, Ending::Response));
     node.close_connection(fx, ticket.connection, CloseReason::LoginRefused);
 }

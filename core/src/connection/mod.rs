@@ -53,7 +53,7 @@ struct Slot {
     enclosed: Option<Enclosed>,
     /// Later produces must not overtake it: some of its batches are still being rebuilt.
     holds: bool,
-    answer: Option<Answer>,
+    answer: Option<Ending>,
 }
 
 /// Followers' fetches are another matter than those of consumers.
@@ -66,7 +66,7 @@ fn kind_of(request: &Request) -> RequestKind {
 
 /// How a request ends.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Answer {
+pub(crate) enum Ending {
     /// With a response in the version of the request.
     Response(Response),
     /// With a response in another version: only ApiVersions does that.
@@ -230,7 +230,7 @@ impl Connections {
     }
 
     /// Ends a request. Its reply leaves once all earlier ones of the connection have left.
-    pub(crate) fn answer(&mut self, fx: &mut Effects, ticket: Ticket, answer: Answer) {
+    pub(crate) fn answer(&mut self, fx: &mut Effects, ticket: Ticket, answer: Ending) {
         let Some(connection) = self.open.get_mut(&ticket.connection) else { return };
         assert!(ticket.sequence >= connection.first, "{ticket:?} was answered before");
         let index = usize::try_from(ticket.sequence - connection.first)
@@ -238,8 +238,8 @@ impl Connections {
         let slot = connection.slots.get_mut(index).expect("a ticket names a request that was started");
         assert!(slot.answer.is_none(), "{ticket:?} was answered twice");
         slot.answer = Some(match (&slot.enclosed, answer) {
-            (Some(enclosed), Answer::Response(response)) => {
-                Answer::Response(envelope::enclose(enclosed, &response))
+            (Some(enclosed), Ending::Response(response)) => {
+                Ending::Response(envelope::enclose(enclosed, &response))
             }
             (_, answer) => answer,
         });
@@ -247,9 +247,9 @@ impl Connections {
             let slot = connection.slots.pop_front().expect("it was just looked at");
             connection.first += 1;
             let (api_version, body) = match answer {
-                Answer::Response(body) => (slot.api_version, Some(body)),
-                Answer::InVersion(version, body) => (version, Some(body)),
-                Answer::Silence => (slot.api_version, None),
+                Ending::Response(body) => (slot.api_version, Some(body)),
+                Ending::InVersion(version, body) => (version, Some(body)),
+                Ending::Silence => (slot.api_version, None),
             };
             let Slot { correlation_id, api_key, kind, arrived, begun, .. } = slot;
             self.times.count(kind, [arrived, begun, self.now]);
@@ -277,7 +277,7 @@ impl Connections {
         let was_enclosed = slot.is_some_and(|slot| slot.enclosed.take().is_some());
         if was_enclosed {
             let response = refused_envelope(ErrorCode::NOT_CONTROLLER);
-            self.answer(fx, ticket, Answer::Response(response));
+            self.answer(fx, ticket, Ending::Response(response));
         }
         was_enclosed
     }

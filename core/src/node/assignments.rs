@@ -18,7 +18,7 @@ use klamm_wire::{ErrorCode, Uuid};
 use crate::disk::DirIndex;
 use crate::edge::{Effects, Purpose};
 use crate::image::LOST_DIRECTORY;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::node::{Node, Phase};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
@@ -170,7 +170,7 @@ impl Node {
             return;
         }
         let request = self.assignment_request(&told);
-        let asked = Asked::Directories(told);
+        let asked = PeerCall::Directories(told);
         // Not behind what clients want: whoever creates topics is answered when their partitions are in use.
         if self.ask_controller(now, fx, Purpose::Isr, VERSION, request.into(), asked) {
             self.assignments.is_asking = true;

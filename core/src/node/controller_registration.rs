@@ -11,7 +11,7 @@ use crate::edge::{Effects, Purpose};
 use crate::flaw::Flaw;
 use crate::image::METADATA_VERSION;
 use crate::node::Node;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::time::Now;
 use crate::timer::Timer;
 
@@ -22,7 +22,7 @@ const VERSION: i16 = 0;
 pub(crate) enum ControllerRegistration {
     #[default]
     Due,
-    Asked,
+    PeerCall,
     Done,
 }
 
@@ -57,9 +57,9 @@ impl Node {
             Purpose::Forward,
             VERSION,
             request.into(),
-            Asked::ControllerRegistration,
+            PeerCall::ControllerRegistration,
         ) {
-            self.controller_registration = ControllerRegistration::Asked;
+            self.controller_registration = ControllerRegistration::PeerCall;
         }
     }
 

@@ -11,10 +11,10 @@ use klamm_wire::messages::{EnvelopeRequest, Response};
 use klamm_wire::{ErrorCode, Secret, frame};
 
 use crate::api;
-use crate::connection::{Answer, Call, FRAME_SIZE, Ticket};
+use crate::connection::{Call, Ending, FRAME_SIZE, Ticket};
 use crate::edge::{CloseReason, Effects, Purpose, Request};
 use crate::node::Node;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
@@ -68,7 +68,7 @@ impl Node {
                 request_principal: Some(api::encode_principal(&entry.call.principal, entry.call.by_token)),
                 client_host_address: api::encode_host(&entry.call.peer.host),
             };
-            let asked = Asked::Forwarded(ticket);
+            let asked = PeerCall::Forwarded(ticket);
             let sent =
                 self.ask_controller(now, fx, Purpose::Forward, ENVELOPE_VERSION, envelope.into(), asked);
             self.forwarding.0.get_mut(&ticket).expect("it was just there").sent = sent;
@@ -117,7 +117,7 @@ impl Node {
             Ok((_, mut response)) => {
                 self.mute_for_controller(ticket, &response);
                 self.meter_answer(ticket, &mut response);
-                self.connections.answer(fx, ticket, Answer::Response(response));
+                self.connections.answer(fx, ticket, Ending::Response(response));
             }
             Err(_) => self.close_connection(fx, ticket.connection, CloseReason::InvalidRequest),
         }

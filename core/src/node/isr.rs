@@ -7,7 +7,7 @@ use klamm_wire::messages::{AlterPartitionRequest, AlterPartitionResponse, Respon
 
 use crate::edge::{Effects, Purpose};
 use crate::node::Node;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::replica::{Altered, Partition};
 use crate::sorted::SortedMap;
 use crate::time::Now;
@@ -39,7 +39,7 @@ impl Node {
         let request = self.alter_request();
         let asked = self.proposed.iter().filter_map(|id| Some((*id, self.partitions.get(id)?.proposed()?)));
         let asked = asked.collect();
-        if self.ask_controller(now, fx, Purpose::Isr, VERSION, request.into(), Asked::Isr) {
+        if self.ask_controller(now, fx, Purpose::Isr, VERSION, request.into(), PeerCall::Isr) {
             self.altering = Some(asked);
         } else {
             self.retry_alter(now);

@@ -18,7 +18,7 @@ use crate::disk::{BootOp, DirIndex, DiskStep, Owner};
 use crate::edge::{Effect, Effects, Purpose};
 use crate::event::Event;
 use crate::node::directory::{self, BROKER_EPOCH, Directory};
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::node::{Node, Phase};
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
@@ -117,7 +117,8 @@ impl Node {
                 -1 => (REGISTRATION_VERSION, self.registration().into()),
                 _ => (HEARTBEAT_VERSION, self.heartbeat().into()),
             };
-            let asked = self.ask_controller(now, fx, Purpose::Lifecycle, version, request, Asked::Lifecycle);
+            let asked =
+                self.ask_controller(now, fx, Purpose::Lifecycle, version, request, PeerCall::Lifecycle);
             self.lifecycle.is_asking = asked;
             self.lifecycle.has_news = false;
             if !asked {

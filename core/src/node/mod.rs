@@ -50,7 +50,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use crate::api::{self, ProducerIds};
 use crate::config::Config;
-use crate::connection::{Answer, Call, Connections, Ticket};
+use crate::connection::{Call, Connections, Ending, Ticket};
 use crate::cx::Cx;
 use crate::disk::{Checkpoint, DiskDone, DiskError, DiskOp, Owner};
 use crate::edge::{Channel, CloseReason, ConnId, Effect, Effects, Input, ListenerKind};
@@ -81,7 +81,7 @@ pub(crate) use delayed::{Delayed, DelayedTable};
 pub(crate) use directory::{BOOTSTRAP, Directory, META_PROPERTIES, MetaProperties};
 use lifecycle::Lifecycle;
 use metadata::Metadata;
-pub(crate) use peers::{Asked, Lost};
+pub(crate) use peers::{Lost, PeerCall};
 use shares::Shares;
 pub(crate) use transactions::{Question, Verifier, Waiter};
 
@@ -187,7 +187,7 @@ pub struct Node {
     /// What clients have asked of the controller through this broker.
     forwarding: forwarding::Forwarding,
     /// What other nodes were asked.
-    pub(crate) peers: Peers<Asked>,
+    pub(crate) peers: Peers<PeerCall>,
     /// What was decided and refused lately.
     pub(crate) access: access::Access,
     /// What clients with quotas have taken.
@@ -475,7 +475,7 @@ impl Node {
             api::look_at_answer(self, fx, asked, &mut response);
         }
         self.meter_answer(ticket, &mut response);
-        self.connections.answer(fx, ticket, Answer::Response(response));
+        self.connections.answer(fx, ticket, Ending::Response(response));
     }
 
     /// The partition a client means, by topic id if there is one, else by name.

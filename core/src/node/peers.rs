@@ -19,7 +19,7 @@ use crate::types::{BrokerId, TopicIdPartition};
 
 /// What another node was asked for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Asked {
+pub(crate) enum PeerCall {
     /// Records of the partitions that are followed there.
     Records,
     /// To record the ISRs this broker proposes.
@@ -54,7 +54,7 @@ pub(crate) struct Lost;
 
 impl Node {
     /// Asks another node, or this one; `asked` comes back with the answer or its loss.
-    pub(crate) fn ask(&mut self, now: Now, fx: &mut Effects, request: Outgoing, asked: Asked) {
+    pub(crate) fn ask(&mut self, now: Now, fx: &mut Effects, request: Outgoing, asked: PeerCall) {
         self.peers.send(&mut self.env.cx(now, fx), request, asked);
     }
 
@@ -107,7 +107,7 @@ impl Node {
         now: Now,
         fx: &mut Effects,
         channel: Channel,
-        asked: Asked,
+        asked: PeerCall,
         answer: Result<Response, Lost>,
     ) {
         // A node that stops asks nothing any more.
@@ -115,22 +115,22 @@ impl Node {
             return;
         }
         match asked {
-            Asked::Records => {
+            PeerCall::Records => {
                 let answer = answer.and_then(replication::fetch_in);
                 self.on_fetch_answer(now, fx, channel.node, answer);
             }
-            Asked::Isr => self.on_alter_answer(now, fx, answer),
-            Asked::Forwarded(ticket) => self.on_forwarded(now, fx, ticket, answer),
-            Asked::Quorum(asked) => self.on_quorum_answer(now, fx, channel, asked, answer),
-            Asked::Lifecycle => self.on_lifecycle_answer(now, fx, answer),
-            Asked::ControllerRegistration => self.on_controller_registered(now, &answer),
-            Asked::Creation(names) => self.on_creation_answer(fx, &names, answer),
-            Asked::ProducerIds => self.on_producer_ids(now, fx, answer),
-            Asked::Markers(about) => self.on_markers_answer(now, channel.node, &about, answer),
-            Asked::Directories(told) => self.on_directories_assigned(now, told, answer),
-            Asked::Shares(questions) => self.on_share_answer(now, fx, questions, answer),
-            Asked::Verification(asked) => self.on_verification_answer(now, fx, asked, answer),
-            Asked::Ends(number, end) => self.on_survey_answer(fx, number, end, answer),
+            PeerCall::Isr => self.on_alter_answer(now, fx, answer),
+            PeerCall::Forwarded(ticket) => self.on_forwarded(now, fx, ticket, answer),
+            PeerCall::Quorum(asked) => self.on_quorum_answer(now, fx, channel, asked, answer),
+            PeerCall::Lifecycle => self.on_lifecycle_answer(now, fx, answer),
+            PeerCall::ControllerRegistration => self.on_controller_registered(now, &answer),
+            PeerCall::Creation(names) => self.on_creation_answer(fx, &names, answer),
+            PeerCall::ProducerIds => self.on_producer_ids(now, fx, answer),
+            PeerCall::Markers(about) => self.on_markers_answer(now, channel.node, &about, answer),
+            PeerCall::Directories(told) => self.on_directories_assigned(now, told, answer),
+            PeerCall::Shares(questions) => self.on_share_answer(now, fx, questions, answer),
+            PeerCall::Verification(asked) => self.on_verification_answer(now, fx, asked, answer),
+            PeerCall::Ends(number, end) => self.on_survey_answer(fx, number, end, answer),
         }
     }
 
@@ -142,7 +142,7 @@ impl Node {
         purpose: Purpose,
         api_version: i16,
         body: messages::Request,
-        asked: Asked,
+        asked: PeerCall,
     ) -> bool {
         let Some((node, address)) = self.controller_address() else { return false };
         let channel = Channel { node, purpose };

@@ -7,7 +7,7 @@ use crate::api;
 use crate::controller::ProducerIdBlock;
 use crate::edge::{Effects, Purpose};
 use crate::node::Node;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::time::Now;
 
 const VERSION: i16 = 0;
@@ -17,7 +17,7 @@ impl Node {
     pub(crate) fn allocate_producer_ids(&mut self, now: Now, fx: &mut Effects) {
         let (broker_id, broker_epoch) = (self.env.config.node_id, self.lifecycle.broker_epoch());
         let request = AllocateProducerIdsRequest { broker_id, broker_epoch };
-        let asked = Asked::ProducerIds;
+        let asked = PeerCall::ProducerIds;
         if !self.ask_controller(now, fx, Purpose::Forward, VERSION, request.into(), asked) {
             api::on_producer_id_block(self, now, fx, Err(ErrorCode::NOT_CONTROLLER));
         }

@@ -20,7 +20,7 @@ use crate::event::{LogStartCause, Reason};
 use crate::image::MetadataImage;
 use crate::log::Read;
 use crate::node::metadata::Metadata;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::node::{Node, Phase};
 use crate::quorum::{self, FetchPlan, Identity, LogView, Quorum, QuorumEvent, SnapshotId};
 use crate::time::Now;
@@ -185,7 +185,7 @@ impl Node {
                 self.metadata.reads.push((ticket, plan));
                 self.read_for_fetches(now, fx);
             }
-            QuorumEvent::Ask(request, asked) => self.ask(now, fx, request, Asked::Quorum(asked)),
+            QuorumEvent::Ask(request, asked) => self.ask(now, fx, request, PeerCall::Quorum(asked)),
             QuorumEvent::Refused(reason) => self.halt(fx, Reason::Refused(reason)),
             QuorumEvent::Failed(error) => self.fail_directory(fx, 0, error),
         }

@@ -9,7 +9,7 @@ use klamm_wire::messages::{FetchResponse, Response};
 use crate::config::FOLLOWER_RATE;
 use crate::edge::{Channel, Effects, Purpose};
 use crate::flaw::Flaw;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::node::{Node, Phase};
 use crate::peer::Outgoing;
 use crate::replica::{Fetcher, FollowerFetch, Marks, Partition, Position, Readiness, throttle_bound};
@@ -146,7 +146,7 @@ impl Node {
             body: request.into(),
             timeout_ms: self.env.config.request_timeout_ms,
         };
-        self.ask(now, fx, request, Asked::Records);
+        self.ask(now, fx, request, PeerCall::Records);
     }
 
     /// Whether the followers here have fetched more of throttled replicas than they may.

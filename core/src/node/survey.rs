@@ -12,7 +12,7 @@ use klamm_wire::messages::{ListOffsetsRequest, Response};
 
 use crate::edge::{Channel, Effect, Effects, Purpose};
 use crate::figures::EndOffsets;
-use crate::node::{Asked, Lost, Node, Phase};
+use crate::node::{Lost, Node, PeerCall, Phase};
 use crate::peer::Outgoing;
 use crate::sorted::SortedMap;
 use crate::time::Now;
@@ -103,7 +103,7 @@ impl Node {
             return self.end_survey(fx, number);
         }
         for (request, end) in requests {
-            self.ask(now, fx, request, Asked::Ends(number, end));
+            self.ask(now, fx, request, PeerCall::Ends(number, end));
         }
     }
 

@@ -11,7 +11,7 @@ use crate::config::Config;
 use crate::connection::Ticket;
 use crate::edge::{Effect, Effects, Purpose};
 use crate::event::Event;
-use crate::node::peers::{Asked, Lost};
+use crate::node::peers::{Lost, PeerCall};
 use crate::node::{Delayed, Node};
 use crate::sorted::SortedSet;
 use crate::time::Now;
@@ -64,7 +64,7 @@ impl Node {
         let names: Vec<Str> = topics.iter().map(|topic| topic.name.clone()).collect();
         let timeout_ms = i32::try_from(self.env.config.request_timeout_ms).unwrap_or(i32::MAX);
         let request = CreateTopicsRequest { topics, timeout_ms, validate_only: false };
-        let asked = Asked::Creation(names.clone());
+        let asked = PeerCall::Creation(names.clone());
         if !self.ask_controller(now, fx, Purpose::Forward, CREATE_TOPICS_VERSION, request.into(), asked) {
             self.creating.forget(&names);
         }

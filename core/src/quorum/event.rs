@@ -64,7 +64,7 @@ pub(crate) enum QuorumEvent {
     Answer(Ticket, Response),
     /// A fetch is answered with records, which are to be read.
     Read(Ticket, FetchPlan),
-    /// Another node is to be asked; its answer or the loss of it comes back with `Asked`.
+    /// Another node is to be asked; its answer or the loss of it comes back with the [`QuorumRequest`].
     Ask(Outgoing, QuorumRequest),
     /// The files are damaged or belong to others, or the quorum has lost what was committed: the node must not
     /// go on. One sentence for the operator.

@@ -5,7 +5,7 @@ use klamm_wire::ErrorCode;
 use super::answers::deeds;
 use super::{Answers, Exercise, Item, Kind};
 use crate::checkers::Check;
-use crate::scenario::{self, Asked, Measure, Scenario, unknown};
+use crate::scenario::{self, Measure, Measurement, Scenario, unknown};
 use crate::session::{Subject, Tape};
 
 /// What the runs say: the right answers of an exercise, in the order of its questions and tasks.
@@ -153,11 +153,11 @@ impl Exercise {
             let is_here = |item: &&Item| item.world == number;
             let asked = self.items.iter().filter(is_here).filter_map(|item| match &item.kind {
                 Kind::Question { measure, moment } => {
-                    Some(Asked { measure: measure.clone(), moment: moment.clone(), found: None })
+                    Some(Measurement { measure: measure.clone(), moment: moment.clone(), found: None })
                 }
                 Kind::Task { .. } | Kind::Planted { .. } => None,
             });
-            let asked: Vec<Asked> = asked.collect();
+            let asked: Vec<Measurement> = asked.collect();
             if asked.is_empty() {
                 continue;
             }

@@ -47,7 +47,7 @@ pub(crate) struct Choice {
 
 /// A question to a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Asked {
+pub(crate) struct Measurement {
     pub(crate) measure: Measure,
     /// At the end of the script if there is none.
     pub(crate) moment: Option<String>,
@@ -58,12 +58,12 @@ pub(crate) struct Asked {
 /// A question that is open, with what was true once.
 #[derive(Clone, Debug)]
 pub(super) struct Open {
-    pub(super) asked: Asked,
+    pub(super) asked: Measurement,
     once: Vec<bool>,
 }
 
 impl Open {
-    pub(super) fn new(asked: Asked) -> Self {
+    pub(super) fn new(asked: Measurement) -> Self {
         let count = if let Measure::Which(choices) = &asked.measure { choices.len() } else { 0 };
         Self { asked, once: vec![false; count] }
     }

@@ -6,7 +6,7 @@ use klamm_core::flaw::Flaw;
 use klamm_wire::ErrorCode;
 
 use super::actor::{Task, Told};
-use super::measure::{Asked, Goal, Open};
+use super::measure::{Goal, Measurement, Open};
 use super::stage::{Stage, broker_id, leader};
 use super::story::{Action, ClientKind, Condition, Hears, Scenario, Step, Verb};
 use super::transactions::actor_at;
@@ -81,8 +81,8 @@ pub(crate) fn examine(
     scenario: &Scenario,
     seed: u64,
     flaw: Option<Flaw>,
-    asked: Vec<Asked>,
-) -> (Vec<Asked>, Option<Violation>) {
+    asked: Vec<Measurement>,
+) -> (Vec<Measurement>, Option<Violation>) {
     let staging = Staging { flaw, ..Staging::default() };
     let (mut stage, mut world) = set(scenario, seed, &staging);
     stage.open = asked.into_iter().map(Open::new).collect();

@@ -24,7 +24,7 @@ use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
 use member::Member;
-use session::{Asked, Session};
+use session::{Session, ShareRequest};
 
 /// How a share consumer works. Names and defaults are Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,7 +151,7 @@ enum Tag {
     Heartbeat,
     Leave,
     /// To the leader, with what was decided.
-    Share(NodeRef, Asked),
+    Share(NodeRef, ShareRequest),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -51,7 +51,7 @@ type Decided = SortedMap<TopicPartition, Vec<Range>>;
 
 /// What a request to a leader was for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Asked {
+pub(super) struct ShareRequest {
     decided: Decided,
     closes: bool,
 }
@@ -171,7 +171,7 @@ impl ShareConsumer {
             Some(wanted) => self.fetch_request(node, epoch, &decided, wanted),
             None => self.acknowledge_request(if closes { CLOSES } else { epoch }, &decided),
         };
-        let tag = Tag::Share(node.clone(), Asked { decided, closes });
+        let tag = Tag::Share(node.clone(), ShareRequest { decided, closes });
         self.cluster.send(now, node, tag, version, request, fx);
     }
 
@@ -270,7 +270,13 @@ impl ShareConsumer {
         self.ask_later(now, node);
     }
 
-    pub(super) fn on_session_lost(&mut self, now: Now, node: &NodeRef, asked: Asked, fx: &mut Effects) {
+    pub(super) fn on_session_lost(
+        &mut self,
+        now: Now,
+        node: &NodeRef,
+        asked: ShareRequest,
+        fx: &mut Effects,
+    ) {
         self.begin_anew(now, node);
         self.cluster.refresh_metadata();
         tell(asked.decided, |_| ErrorCode::NETWORK_EXCEPTION, fx);
@@ -281,7 +287,7 @@ impl ShareConsumer {
         &mut self,
         now: Now,
         node: &NodeRef,
-        asked: &mut Asked,
+        asked: &mut ShareRequest,
         code: ErrorCode,
         fx: &mut Effects,
     ) -> bool {
@@ -302,7 +308,7 @@ impl ShareConsumer {
         &mut self,
         now: Now,
         node: &NodeRef,
-        mut asked: Asked,
+        mut asked: ShareRequest,
         response: &ShareAcknowledgeResponse,
         fx: &mut Effects,
     ) {
@@ -324,7 +330,7 @@ impl ShareConsumer {
         &mut self,
         now: Now,
         node: &NodeRef,
-        mut asked: Asked,
+        mut asked: ShareRequest,
         response: &ShareFetchResponse,
         fx: &mut Effects,
     ) {

@@ -23,7 +23,7 @@ use klamm_wire::{ErrorCode, Str};
 use crate::coordinator::shard_of;
 use crate::edge::{Channel, Effects, Purpose};
 use crate::image::MetadataImage;
-use crate::node::{Asked, Lost, Node, Phase, Sender, Task};
+use crate::node::{Lost, Node, PeerCall, Phase, Sender, Task};
 use crate::peer::Outgoing;
 use crate::share::coordinator::{Read, Summary};
 use crate::share::partition::{Outcome, StateBatch, Write};
@@ -208,7 +208,7 @@ impl Node {
             body,
             timeout_ms: self.env.config.request_timeout_ms,
         };
-        self.ask(now, fx, request, Asked::Shares(questions));
+        self.ask(now, fx, request, PeerCall::Shares(questions));
     }
 
     fn ask_shares_again(&mut self, now: Now, questions: Vec<Waiting>) {

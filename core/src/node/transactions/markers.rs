@@ -18,7 +18,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use crate::edge::{Channel, Effects, Purpose};
 use crate::flaw::{self, Flaw};
-use crate::node::{Asked, Lost, Node, Phase, Sender};
+use crate::node::{Lost, Node, PeerCall, Phase, Sender};
 use crate::peer::Outgoing;
 use crate::sorted::SortedMap;
 use crate::time::Now;
@@ -58,7 +58,7 @@ impl Node {
                 body: WriteTxnMarkersRequest { markers: told.markers }.into(),
                 timeout_ms: self.env.config.request_timeout_ms,
             };
-            self.ask(now, fx, request, Asked::Markers(told.about));
+            self.ask(now, fx, request, PeerCall::Markers(told.about));
         }
         if unreachable {
             self.retry_markers(now);

@@ -20,7 +20,7 @@ use crate::api;
 use crate::connection::Ticket;
 use crate::coordinator::shard_of;
 use crate::edge::{Channel, Effects, Purpose};
-use crate::node::{Asked, Lost, Node, Phase, Sender};
+use crate::node::{Lost, Node, PeerCall, Phase, Sender};
 use crate::peer::Outgoing;
 use crate::sorted::SortedMap;
 use crate::time::{Now, Timestamp};
@@ -167,7 +167,7 @@ impl Node {
             body: body.into(),
             timeout_ms: self.env.config.request_timeout_ms,
         };
-        self.ask(now, fx, request, Asked::Verification(verification.asked));
+        self.ask(now, fx, request, PeerCall::Verification(verification.asked));
     }
 
     /// An answer to what is asked now counts, unless a marker comes before it. One that has come since the question was
