@@ -282,7 +282,7 @@ impl Node {
         self.forsake_move(now, fx, id);
         if self.opening.remove(&id) {
             self.unnamed.retain(|(_, waiting)| *waiting != id);
-            self.release_held(fx);
+            self.release_held(fx, id);
         }
     }
 
@@ -290,7 +290,11 @@ impl Node {
     fn on_topic_removed(&mut self, now: Now, fx: &mut Effects, topic_id: Uuid, name: Option<Str>) {
         let first = TopicIdPartition { topic_id, partition: 0 };
         let last = TopicIdPartition { topic_id, partition: i32::MAX };
-        self.opening.retain(|id| id.topic_id != topic_id || self.partitions.contains_key(id));
+        let unnamed = self.opening.range(first..=last).filter(|id| !self.partitions.contains_key(id));
+        let unnamed: Vec<_> = unnamed.copied().collect();
+        for id in &unnamed {
+            self.opening.remove(id);
+        }
         self.offline.replicas.retain(|id, _| id.topic_id != topic_id);
         let ids: Vec<_> = self.partitions.range(first..=last).map(|(id, _)| *id).collect();
         let was_here = !ids.is_empty();
@@ -300,7 +304,9 @@ impl Node {
         }
         self.forsake_moves(now, fx, topic_id);
         // Who has created it need not wait for logs that are not made any more.
-        self.release_held(fx);
+        for id in unnamed {
+            self.release_held(fx, id);
+        }
         self.forget_offsets(now, fx, DeletedTopic { id: topic_id, name: name.clone() });
         if let Some(name) = &name {
             self.departed.remove(name);
@@ -344,7 +350,7 @@ impl Node {
         self.unload_shard(now, fx, id);
         self.opening.remove(&id);
         self.assignments.forget_loss(id);
-        self.release_held(fx);
+        self.release_held(fx, id);
         self.directories[usize::from(partition.dir)].held -= 1;
         self.forsake_move(now, fx, id);
         if self.env.image.topic_by_id(id.topic_id).is_some() {

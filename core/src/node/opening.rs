@@ -88,7 +88,7 @@ impl Node {
     fn leave_offline(&mut self, fx: &mut Effects, id: TopicIdPartition) {
         self.opening.remove(&id);
         self.offline.replicas.insert(id, None);
-        self.release_held(fx);
+        self.release_held(fx, id);
     }
 
     /// A log can be read and written. It is used once the controller knows which directory it lies in: what counts is
@@ -118,15 +118,15 @@ impl Node {
         self.opening.remove(&id);
         self.partitions.get_mut(&id).expect("it is open").be_placed();
         self.apply_partition_state(now, fx, id);
-        self.release_held(fx);
+        self.release_held(fx, id);
         self.maybe_ask_in(now, fx);
         self.on_used(now, fx, id);
     }
 
-    /// Answers the creations whose partitions are all open.
-    pub(crate) fn release_held(&mut self, fx: &mut Effects) {
+    /// A partition is open, or never will be: answers the creations that have waited for no other.
+    pub(crate) fn release_held(&mut self, fx: &mut Effects, id: TopicIdPartition) {
         for (waiting, ..) in &mut self.held {
-            waiting.retain(|id| self.opening.contains(id));
+            waiting.remove(&id);
         }
         let ready: Vec<_> = self.held.extract_if(.., |(waiting, ..)| waiting.is_empty()).collect();
         for (_, ticket, response) in ready {
