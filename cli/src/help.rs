@@ -4,8 +4,7 @@
 
 use clap::{Arg, ArgAction, Command};
 
-/// The heading of options that many commands share.
-pub const GENERAL: &str = "General options";
+pub use crate::context::GENERAL;
 
 const TEMPLATE: &str = "\
 {about-with-newline}

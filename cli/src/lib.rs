@@ -1,42 +1,27 @@
-//! The `klamm` command: one file per command under [`commands`], what they share beside it.
+//! The `klamm` command: one file per command under [`commands`]. What they share, and those through which records pass, are in
+//! [`klamm_cli_base`].
 
-pub mod access;
-pub mod client_properties;
 pub mod commands;
 pub mod completing;
-pub mod connection;
-pub mod console;
-pub mod consuming;
-pub mod context;
-pub mod exit;
-pub mod groups;
-pub mod hanging;
-pub mod health;
 pub mod help;
 #[cfg(feature = "laboratory")]
 mod lab;
-mod logging;
-mod names;
 #[cfg(feature = "laboratory")]
 mod pages;
-pub mod producing;
-pub mod properties;
-pub mod record_json;
-pub mod render;
-pub mod sharing;
-pub mod text;
 pub mod throttling;
-pub mod tokens;
 pub mod top;
-pub mod users;
-pub mod waiting;
-pub mod when;
+
+pub use klamm_cli_base::{
+    access, client_properties, connection, console, consuming, context, exit, groups, hanging, health,
+    producing, properties, record_json, render, sharing, text, tokens, users, waiting, when,
+};
 
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{ColorChoice, CommandFactory as _, FromArgMatches as _, Parser};
+use klamm_cli_base::logging;
 
 use crate::commands::Command;
 use crate::context::{Context, GlobalOptions};

@@ -6,10 +6,10 @@ use klamm_core::client::admin::{
 };
 use serde_json::{Value, json};
 
-use super::topic::parse_setting;
 use crate::connection::{AdminSession, ClusterOptions, all_or_failure};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
+use crate::properties::parse_setting;
 use crate::render::{print_json, print_line, print_table};
 
 /// Shows and changes settings of topics, brokers and groups.

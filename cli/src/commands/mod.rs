@@ -2,7 +2,8 @@
 //!
 //! To add one: a file with a `clap::Args` struct that has `run(self, &Context) -> Outcome`, its `mod` line,
 //! and its line in the list below. The variant's name is the command's name in kebab case, so `KafkaTopics`
-//! is `kafka-topics` and is also found when the binary is called by that name.
+//! is `kafka-topics` and is also found when the binary is called by that name. This crate is not optimised: the file of a command
+//! that works on each record lies in [`klamm_cli_base::commands`].
 
 mod acl;
 #[cfg(feature = "laboratory")]
@@ -13,21 +14,16 @@ mod check;
 mod cluster;
 mod completion;
 mod config;
-mod consume;
 mod group;
 #[cfg(feature = "laboratory")]
 mod jepsen;
 mod kafka;
 #[cfg(feature = "laboratory")]
 mod lab;
-mod log;
 mod manual;
-mod perf;
-mod produce;
 mod quota;
 #[cfg(feature = "laboratory")]
 mod scenario;
-mod serve;
 #[cfg(feature = "laboratory")]
 mod sim;
 mod storage;
@@ -38,6 +34,7 @@ mod user;
 pub use kafka::missing;
 
 use clap::Subcommand;
+use klamm_cli_base::commands::{consume, log, perf, produce, serve};
 
 use crate::context::Context;
 use crate::exit::Outcome;

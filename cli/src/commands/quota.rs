@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
+use crate::properties::parse_setting;
 use crate::render::{print_json, print_line, print_table};
 
 /// Shows and changes how much users, clients and addresses may take.
@@ -31,7 +32,7 @@ enum Action {
         #[command(flatten)]
         whose: Whose,
         /// producer_byte_rate, consumer_byte_rate, controller_mutation_rate; for addresses connection_creation_rate
-        #[arg(required = true, value_name = "NAME=VALUE", value_parser = super::topic::parse_setting)]
+        #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_setting)]
         quotas: Vec<(String, String)>,
     },
     /// Takes quotas back

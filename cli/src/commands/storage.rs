@@ -1,14 +1,11 @@
 //! `klamm storage` and `kafka-storage`: prepares data directories, and says whose they are.
 
-use std::fs::{self, File};
-use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use bytes::Bytes;
 use clap::{Args, Subcommand};
+use klamm_cli_base::formatting::{BeginningFile, draw_uuid, is_formatted, owner, prepare};
 use klamm_core::config::{Config, Settings};
 use klamm_core::format::{self, InitialVoter, InitialVoters};
-use klamm_core::types::BrokerId;
 use klamm_wire::{ClusterId, Uuid};
 use serde_json::json;
 
@@ -16,16 +13,10 @@ use super::certificates::Certificates;
 use super::cluster::parse_level;
 use super::kafka::{level_of, print_dependencies, print_mapping};
 use super::serve::{machine, properties};
-use crate::connection::entropy;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::{print_json, print_line};
 use crate::users::NewUser;
-
-const META_PROPERTIES: &str = "meta.properties";
-
-/// Name and content of the file that says what a cluster begins with.
-type BeginningFile = (String, Vec<Bytes>);
 
 /// Prepares data directories, and says whose they are.
 #[derive(Debug, Args)]
@@ -123,17 +114,6 @@ fn random_uuid(context: &Context) {
         print_json(&json!({ "id": id }));
     } else {
         print_line(&id);
-    }
-}
-
-/// No id begins with a dash: it would be taken for a flag. Source: Kafka's `Uuid.randomUuid`.
-pub(super) fn draw_uuid() -> Uuid {
-    let mut rng = entropy();
-    loop {
-        let id = rng.uuid();
-        if !id.to_base64().starts_with('-') {
-            return id;
-        }
     }
 }
 
@@ -275,16 +255,6 @@ fn parse_voter(text: &str) -> Option<InitialVoter> {
     })
 }
 
-/// The id that the list of the first voters has given to this node's directory.
-fn own_directory(config: &Config, voters: &InitialVoters) -> Option<Uuid> {
-    match voters {
-        InitialVoters::Listed(voters) => {
-            voters.iter().find(|voter| voter.id == config.node_id).map(|voter| voter.directory_id)
-        }
-        InitialVoters::Elsewhere | InitialVoters::Alone => None,
-    }
-}
-
 fn settings(file: &Path) -> Result<Settings, Failure> {
     let mut settings = Settings::from_properties(Config::default(), properties::pairs(file)?)
         .map_err(|errors| properties::wrong(&file.display().to_string(), &errors))?;
@@ -299,60 +269,6 @@ fn directories_of(file: &Path, settings: &Settings) -> Result<Vec<PathBuf>, Fail
         return Err(Failure::new(Exit::Usage, what, "log.dirs is missing"));
     }
     Ok(settings.log_dirs.iter().map(|directory| PathBuf::from(&**directory)).collect())
-}
-
-/// Whether a directory says whose it is.
-pub(super) fn is_formatted(directory: &Path) -> bool {
-    directory.join(META_PROPERTIES).exists()
-}
-
-fn owner(directory: &Path) -> Result<(ClusterId, BrokerId, Uuid), Failure> {
-    let shown = directory.display();
-    let content = fs::read(directory.join(META_PROPERTIES))
-        .map_err(|error| Failure::new(Exit::Failure, format!("cannot read {shown}"), error))?;
-    format::owner(&content)
-        .map_err(|why| Failure::new(Exit::Failure, format!("cannot read {shown}/{META_PROPERTIES}"), why))
-}
-
-/// Formats those of a node's directories that are not; the first one is for metadata. Returns them with their ids.
-pub(super) fn prepare(
-    config: &Config,
-    directories: &[PathBuf],
-    cluster_id: &ClusterId,
-    voters: &InitialVoters,
-    beginning: Option<&BeginningFile>,
-) -> Result<Vec<(PathBuf, Uuid)>, Failure> {
-    let mut prepared = Vec::new();
-    for (index, directory) in directories.iter().enumerate().filter(|(_, directory)| !is_formatted(directory))
-    {
-        let voters = if index == 0 { voters } else { &InitialVoters::Elsewhere };
-        let id = own_directory(config, voters).unwrap_or_else(draw_uuid);
-        let files = format::files(config, cluster_id.clone(), id, voters);
-        for (name, content) in beginning.cloned().into_iter().chain(files) {
-            write(directory, &name, &content).map_err(|error| {
-                Failure::new(Exit::Failure, format!("cannot format {}", directory.display()), error)
-            })?;
-        }
-        prepared.push((directory.clone(), id));
-    }
-    Ok(prepared)
-}
-
-/// Writes a file below a directory so that it is there whole, or not at all.
-fn write(directory: &Path, name: &str, content: &[impl AsRef<[u8]>]) -> io::Result<()> {
-    let path = directory.join(name);
-    let parent = path.parent().expect("it lies below a directory");
-    fs::create_dir_all(parent)?;
-    let temporary = path.with_extension("tmp");
-    let mut file = File::create(&temporary)?;
-    for part in content {
-        file.write_all(part.as_ref())?;
-    }
-    file.sync_all()?;
-    fs::rename(&temporary, &path)?;
-    // The names of the file and of the directories it lies in.
-    File::open(parent)?.sync_all()?;
-    File::open(directory)?.sync_all()
 }
 
 /// Says whose a node's directory is.
@@ -384,6 +300,10 @@ fn info(context: &Context, file: &Path) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
+    use klamm_cli_base::formatting::META_PROPERTIES;
+
     use super::*;
 
     /// Goal: a list of the first controllers reads as Kafka's does. Source: Kafka's `DynamicVoter.parse`.

@@ -15,6 +15,7 @@ use crate::connection::{AdminSession, ClusterOptions, all_or_failure, split, spl
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
+use crate::properties::parse_setting;
 use crate::render::{counted, joined, print_json, print_line, print_table};
 
 /// Creates, shows, changes and deletes topics.
@@ -79,14 +80,6 @@ enum Action {
         #[arg(required = true)]
         names: Vec<String>,
     },
-}
-
-/// Reads `NAME=VALUE`.
-pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().into(), value.trim().into())),
-        _ => Err("it must be NAME=VALUE".into()),
-    }
 }
 
 impl Topic {

@@ -20,11 +20,10 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use klamm_net::pages::Router;
-use klamm_reports::html::STYLE;
 use klamm_sim::exercise::Exercise;
 use klamm_sim::session::PLOT_BYTES_MAX;
 
-use crate::console::is_own;
+use crate::console::{self, is_own};
 use desk::Labs;
 
 const HTML: &str = "text/html; charset=utf-8";
@@ -46,7 +45,7 @@ const MODULES: [(&str, &str); 8] = [
 
 /// The style of reports and the console, and what only the lab has.
 fn style() -> String {
-    format!("{STYLE}{}{}", include_str!("../console/console.css"), include_str!("page/lab.css"))
+    console::style() + include_str!("page/lab.css")
 }
 
 /// The simulator's module in a folder of static files.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
+use klamm_cli_base::formatting::draw_uuid;
 use klamm_core::client::admin::{ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType};
 use klamm_wire::Str;
 
 use super::{KafkaServer, exactly_one};
-use crate::commands::storage::draw_uuid;
 use crate::connection::{AdminSession, all_or_failure, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};

@@ -9,20 +9,12 @@ mod client_configs;
 mod client_metrics;
 mod cluster;
 mod configs;
-mod console_consumer;
-mod console_producer;
-mod console_share_consumer;
 mod consumer_groups;
-mod consumer_perf;
-mod coordinator_records;
 mod delegation_tokens;
 mod delete_records;
-mod dump_log;
-mod e2e_latency;
 mod entities;
 mod feature_versions;
 mod features;
-mod formatter;
 mod get_offsets;
 mod group_options;
 mod groups;
@@ -30,36 +22,25 @@ mod leader_election;
 mod log_dirs;
 mod metadata_quorum;
 pub mod missing;
-mod producer_perf;
 mod reassign_partitions;
 mod replica_dirs;
 mod reset;
 mod server_start;
 mod server_stop;
-mod share_consumer_perf;
 mod share_groups;
 mod streams_groups;
 mod streams_reset;
 mod topics;
 mod transactions;
-mod verifiable_consumer;
-mod verifiable_producer;
-mod verifiable_share_consumer;
 
 pub(super) use acls::KafkaAcls;
 pub(super) use broker_api_versions::KafkaBrokerApiVersions;
 pub(super) use client_metrics::KafkaClientMetrics;
 pub(super) use cluster::KafkaCluster;
 pub(super) use configs::KafkaConfigs;
-pub(super) use console_consumer::KafkaConsoleConsumer;
-pub(super) use console_producer::KafkaConsoleProducer;
-pub(super) use console_share_consumer::KafkaConsoleShareConsumer;
 pub(super) use consumer_groups::KafkaConsumerGroups;
-pub(super) use consumer_perf::KafkaConsumerPerfTest;
 pub(super) use delegation_tokens::KafkaDelegationTokens;
 pub(super) use delete_records::KafkaDeleteRecords;
-pub(super) use dump_log::KafkaDumpLog;
-pub(super) use e2e_latency::KafkaE2eLatency;
 pub(super) use feature_versions::{level_of, print_dependencies, print_mapping};
 pub(super) use features::KafkaFeatures;
 pub(super) use get_offsets::KafkaGetOffsets;
@@ -67,19 +48,20 @@ pub(super) use groups::KafkaGroups;
 pub(super) use leader_election::KafkaLeaderElection;
 pub(super) use log_dirs::KafkaLogDirs;
 pub(super) use metadata_quorum::{KafkaMetadataQuorum, voter_of};
-pub(super) use producer_perf::KafkaProducerPerfTest;
 pub(super) use reassign_partitions::KafkaReassignPartitions;
 pub(super) use server_start::KafkaServerStart;
 pub(super) use server_stop::KafkaServerStop;
-pub(super) use share_consumer_perf::KafkaShareConsumerPerfTest;
 pub(super) use share_groups::KafkaShareGroups;
 pub(super) use streams_groups::KafkaStreamsGroups;
 pub(super) use streams_reset::KafkaStreamsApplicationReset;
 pub(super) use topics::KafkaTopics;
 pub(super) use transactions::KafkaTransactions;
-pub(super) use verifiable_consumer::KafkaVerifiableConsumer;
-pub(super) use verifiable_producer::KafkaVerifiableProducer;
-pub(super) use verifiable_share_consumer::KafkaVerifiableShareConsumer;
+
+pub(super) use klamm_cli_base::commands::kafka::{
+    KafkaConsoleConsumer, KafkaConsoleProducer, KafkaConsoleShareConsumer, KafkaConsumerPerfTest,
+    KafkaDumpLog, KafkaE2eLatency, KafkaProducerPerfTest, KafkaShareConsumerPerfTest,
+    KafkaVerifiableConsumer, KafkaVerifiableProducer, KafkaVerifiableShareConsumer,
+};
 
 /// Kafka's tool has the same flags.
 pub(super) use super::storage::Storage as KafkaStorage;
@@ -87,37 +69,12 @@ pub(super) use super::storage::Storage as KafkaStorage;
 use std::path::PathBuf;
 
 use clap::Args;
-use klamm_wire::Str;
-use regex_lite::Regex;
+use klamm_cli_base::commands::kafka::{KafkaServer, TopicFilter, parse_property};
 
 use crate::client_properties::ClientProperties;
 use crate::connection::ClusterOptions;
 use crate::exit::{Exit, Failure};
 use crate::render::print_line;
-
-/// How Kafka's tools are told where the cluster is.
-#[derive(Debug, Args)]
-pub(super) struct KafkaServer {
-    /// Brokers to connect to
-    #[arg(long, alias = "broker-list", value_name = "HOST:PORT,...")]
-    bootstrap_server: String,
-    /// A properties file for the client
-    #[arg(long, aliases = ["producer.config", "consumer.config", "consumer-config", "admin.config"], value_name = "FILE")]
-    command_config: Option<PathBuf>,
-}
-
-impl KafkaServer {
-    /// The cluster, with what the file says about the client.
-    fn options(&self) -> Result<ClusterOptions, Failure> {
-        self.options_with(&[])
-    }
-
-    /// The same with settings from the command line, which are stronger than the file's.
-    fn options_with(&self, properties: &[(String, String)]) -> Result<ClusterOptions, Failure> {
-        let properties = ClientProperties::read(self.command_config.as_deref(), properties)?;
-        ClusterOptions::of(&self.bootstrap_server).with(properties)
-    }
-}
 
 /// How tools that need no broker are told where the cluster is (KIP-919).
 #[derive(Debug, Args)]
@@ -147,26 +104,6 @@ impl KafkaNodes {
             (None, servers) => ClusterOptions::of(servers.as_deref().expect("one of both is required")),
         };
         options.with(ClientProperties::read(self.command_config.as_deref(), &[])?)
-    }
-}
-
-/// Which topics are meant: a comma-separated list of regular expressions, each for the whole name.
-pub(super) struct TopicFilter(Option<Regex>);
-
-impl TopicFilter {
-    /// Without a text, all topics.
-    pub(super) fn new(text: Option<&str>) -> Result<Self, Failure> {
-        let Some(text) = text else { return Ok(Self(None)) };
-        let pattern = text.trim().replace(',', "|").replace(' ', "");
-        let pattern = pattern.trim_matches(['"', '\'']);
-        match Regex::new(&format!("^(?:{pattern})$")) {
-            Ok(regex) => Ok(Self(Some(regex))),
-            Err(error) => Err(Failure::new(Exit::Usage, format!("`{text}` matches no topic"), error)),
-        }
-    }
-
-    pub(super) fn matches(&self, topic: &Str) -> bool {
-        self.0.as_ref().is_none_or(|regex| regex.is_match(topic))
     }
 }
 
@@ -223,14 +160,6 @@ pub(super) fn split_settings(text: &str) -> Result<Vec<(String, String)>, Failur
     Ok(settings)
 }
 
-/// Splits `name=value` of `--property` and its relatives.
-pub(super) fn parse_property(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
-        None => Err("it must be name=value".into()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -245,13 +174,5 @@ mod tests {
         let expected = [("cleanup.policy", "compact,delete"), ("a", "1")];
         assert_eq!(settings, expected.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert!(split_settings("a").is_err());
-    }
-
-    /// Goal: a filter is for whole names, and commas separate alternatives.
-    #[test]
-    fn a_topic_filter_matches_whole_names() {
-        let filter = TopicFilter::new(Some("a.*,b")).unwrap();
-        let matching = ["a", "abc", "b", "bc", "xa"].map(|topic| filter.matches(&topic.into()));
-        assert_eq!(matching, [true, true, true, false, false]);
     }
 }

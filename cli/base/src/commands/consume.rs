@@ -1,0 +1,235 @@
+//! `klamm consume`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, IsTerminal as _, Write as _};
+
+use bytes::Bytes;
+use clap::{Args, ValueEnum};
+use klamm_core::client::consumer::{
+    ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset, StartAt,
+};
+use klamm_core::types::TopicPartition;
+
+use crate::connection::{AdminSession, ClusterOptions, split};
+use crate::consuming::{Consumed, Source, Until, consume, ends};
+use crate::context::Context;
+use crate::exit::{Exit, Failure, Outcome};
+use crate::groups::select_partitions;
+use crate::logging::say;
+use crate::record_json::record_as_json;
+use crate::when::{parse_time, show_time};
+
+/// Prints the records of topics.
+#[derive(Debug, Args)]
+pub struct Consume {
+    /// Topics, or topic:0,1 for some partitions
+    #[arg(required = true, value_name = "TOPIC[:PARTITIONS]")]
+    topics: Vec<String>,
+    #[command(flatten)]
+    cluster: ClusterOptions,
+    /// Consume as a member of this group, going on where it stopped
+    #[arg(short, long)]
+    group: Option<String>,
+    /// Begin at the first record; in a group, only where it has no offset
+    #[arg(short = 's', long, conflicts_with_all = ["offset", "since"])]
+    from_beginning: bool,
+    /// Begin at this offset; counted from the end if negative
+    #[arg(long, allow_negative_numbers = true, conflicts_with_all = ["since", "group"])]
+    offset: Option<i64>,
+    /// Begin at this time: 2026-01-31T12:00:00Z, milliseconds, or an age like 10m
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "group")]
+    since: Option<i64>,
+    /// End after so many records
+    #[arg(short = 'n', long)]
+    count: Option<u64>,
+    /// End at what is the end now, instead of waiting for more
+    #[arg(short, long)]
+    exit_at_end: bool,
+    /// What is printed of each record (`-o json` prints everything)
+    #[arg(short, long, value_enum, default_value_t = Format::Value)]
+    format: Format,
+    /// Separator between the parts of a line
+    #[arg(long, default_value = "\t", hide_default_value = true)]
+    separator: String,
+    /// Only records of committed transactions
+    #[arg(long)]
+    read_committed: bool,
+    /// Where this consumer stands: brokers with `replica.selector.class` send it to a replica in this rack
+    #[arg(long, value_name = "RACK", default_value = "", hide_default_value = true)]
+    rack: String,
+}
+
+/// What is printed of each record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Format {
+    /// The value
+    Value,
+    /// Key and value
+    KeyValue,
+    /// Partition, offset, time, key, value, headers
+    Full,
+    /// The value in hexadecimal digits
+    Hex,
+}
+
+impl Consume {
+    /// Does it.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run(self, context: &Context) -> Outcome {
+        let mut admin = AdminSession::open(&self.cluster)?;
+        let source = self.source(&mut admin)?;
+        let config = ConsumerConfig {
+            cluster: self.cluster.config("klamm-consume")?,
+            group: self.group.as_deref().map(|group| GroupConfig::new(group.into())),
+            client_rack: self.rack.as_str().into(),
+            // Without a group it has an offset to begin with. Where that is gone, the first record that is left is the next.
+            auto_offset_reset: if self.from_beginning || self.group.is_none() {
+                OffsetReset::Earliest
+            } else {
+                OffsetReset::Latest
+            },
+            isolation: if self.read_committed {
+                Isolation::ReadCommitted
+            } else {
+                Isolation::ReadUncommitted
+            },
+            ..ConsumerConfig::default()
+        };
+        let ends = if self.exit_at_end { Some(self.ends(&mut admin, &config)?) } else { None };
+        // Whoever looks at a screen wants to know why nothing comes.
+        let tells = io::stderr().is_terminal() && !context.is_json();
+        let begins_at_end = !self.from_beginning && self.offset.is_none() && self.since.is_none();
+        if tells && begins_at_end && self.group.is_none() && !self.exit_at_end {
+            say("waiting for new records; --from-beginning shows what is there");
+        }
+        let reach = Some(self.cluster.clone());
+        let until = Until { count: self.count, ends, silence: None, tells, reach };
+        let mut stdout = io::stdout().lock();
+        let is_json = context.is_json();
+        let take = |record: &ConsumerRecord| {
+            if is_json {
+                writeln!(stdout, "{}", record_as_json(record))?;
+            } else {
+                self.print(&mut stdout, record)?;
+            }
+            stdout.flush()
+        };
+        let consumed = consume(&admin.runtime, config, source, &until, take)?;
+        self.outcome(consumed)
+    }
+
+    /// What to consume.
+    fn source(&self, admin: &mut AdminSession) -> Result<Source, Failure> {
+        if self.group.is_some() {
+            if self.topics.iter().any(|topic| topic.contains(':')) {
+                let why = "the group shares the partitions out";
+                return Err(Failure::new(Exit::Usage, "cannot choose partitions in a group", why)
+                    .next("leave out the partitions, or --group"));
+            }
+            return Ok(Source::Topics(self.topics.iter().map(|topic| topic.as_str().into()).collect()));
+        }
+        let partitions = select_partitions(admin, &self.topics)?;
+        let starts = if let Some(offset) = self.offset {
+            let (firsts, ends) = (offsets_at(admin, &partitions, -2)?, offsets_at(admin, &partitions, -1)?);
+            let start = |name: TopicPartition| {
+                let offset = within(offset, firsts[&name], ends[&name]);
+                (name, StartAt::Offset(offset))
+            };
+            partitions.into_iter().map(start).collect()
+        } else {
+            let start = match self.since {
+                Some(ms) => StartAt::Timestamp(ms),
+                None if self.from_beginning => StartAt::Earliest,
+                None => StartAt::Latest,
+            };
+            partitions.into_iter().map(|name| (name, start)).collect()
+        };
+        Ok(Source::Partitions(starts))
+    }
+
+    /// Where everything that is consumed ends now.
+    fn ends(
+        &self,
+        admin: &mut AdminSession,
+        config: &ConsumerConfig,
+    ) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
+        let partitions = select_partitions(admin, &self.topics)?;
+        let all = offsets_at(admin, &partitions, -1)?;
+        if self.read_committed { ends(&admin.runtime, config, &partitions, &self.cluster) } else { Ok(all) }
+    }
+
+    fn print(&self, out: &mut impl io::Write, record: &ConsumerRecord) -> io::Result<()> {
+        let separator = self.separator.as_bytes();
+        let nothing = Bytes::new();
+        let value = record.value.as_ref().unwrap_or(&nothing);
+        match self.format {
+            Format::Value => out.write_all(value)?,
+            Format::Hex => value.iter().try_for_each(|byte| write!(out, "{byte:02x}"))?,
+            Format::KeyValue => {
+                out.write_all(record.key.as_ref().unwrap_or(&nothing))?;
+                out.write_all(separator)?;
+                out.write_all(value)?;
+            }
+            Format::Full => {
+                write!(out, "{}", record.partition)?;
+                out.write_all(separator)?;
+                write!(out, "{}", record.offset)?;
+                out.write_all(separator)?;
+                write!(out, "{}", show_time(record.timestamp_ms))?;
+                out.write_all(separator)?;
+                out.write_all(record.key.as_deref().unwrap_or(b"-"))?;
+                out.write_all(separator)?;
+                out.write_all(record.value.as_deref().unwrap_or(b"-"))?;
+                for (name, value) in &record.headers {
+                    out.write_all(separator)?;
+                    write!(out, "{name}=")?;
+                    out.write_all(value.as_deref().unwrap_or(b"-"))?;
+                }
+            }
+        }
+        out.write_all(b"\n")
+    }
+
+    fn outcome(&self, consumed: Consumed) -> Outcome {
+        let wanted = self.count.unwrap_or(0);
+        if consumed.count < wanted && consumed.interrupted {
+            let what = format!("stopped after {} of {wanted} records", consumed.count);
+            return Err(Failure::new(Exit::Interrupted, what, "interrupted"));
+        }
+        Ok(())
+    }
+}
+
+/// The offset that is meant in a log from `first` to `end`: counted from the end if negative, and never outside.
+fn within(offset: i64, first: i64, end: i64) -> i64 {
+    let wanted = if offset < 0 { end + offset } else { offset };
+    wanted.min(end).max(first)
+}
+
+fn offsets_at(
+    admin: &mut AdminSession,
+    partitions: &BTreeSet<TopicPartition>,
+    timestamp: i64,
+) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
+    let asked = partitions.iter().map(|name| (name.clone(), timestamp)).collect();
+    let (offsets, failure) = split("cannot look offsets up", admin.list_offsets(asked)?, ToString::to_string);
+    match failure {
+        Some(failure) => Err(failure),
+        None => Ok(offsets.into_iter().map(|(name, listed)| (name, listed.offset)).collect()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: whoever asks for more than there is gets what there is.
+    #[test]
+    fn offsets_lie_within_the_log() {
+        for (offset, meant) in [(-3, 9), (-100, 2), (0, 2), (5, 5), (100, 12), (i64::MIN, 2)] {
+            assert_eq!(within(offset, 2, 12), meant, "{offset}");
+        }
+    }
+}

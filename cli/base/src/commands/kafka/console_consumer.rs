@@ -1,0 +1,201 @@
+//! `kafka-console-consumer`.
+
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use klamm_core::client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, OffsetReset, StartAt};
+use klamm_core::types::TopicPartition;
+
+use super::formatter::Formatter;
+use super::{KafkaServer, TopicFilter, parse_property};
+use crate::client_properties::isolation;
+use crate::connection::{AdminSession, ClusterOptions, split};
+use crate::consuming::{Source, Until, consume};
+use crate::context::Context;
+use crate::exit::{Exit, Failure, Outcome};
+use crate::groups::partitions;
+use crate::logging::say;
+use crate::properties::Properties;
+use crate::render::print_line;
+
+/// Prints the records of topics, with the flags of Kafka's tool.
+#[derive(Debug, Args)]
+pub struct KafkaConsoleConsumer {
+    #[command(flatten)]
+    server: KafkaServer,
+    /// Topic to read
+    #[arg(long, required_unless_present = "include")]
+    topic: Option<String>,
+    /// Regular expression of topics to read
+    #[arg(long, conflicts_with_all = ["topic", "partition"])]
+    include: Option<String>,
+    /// Only this partition
+    #[arg(long, requires = "topic")]
+    partition: Option<i32>,
+    /// Where to begin in the partition: an offset, earliest, or latest
+    #[arg(long, requires = "partition")]
+    offset: Option<String>,
+    /// Without committed offset, begin at the first record
+    #[arg(long)]
+    from_beginning: bool,
+    /// End after so many records
+    #[arg(long)]
+    max_messages: Option<u64>,
+    /// End when nothing comes for so long
+    #[arg(long)]
+    timeout_ms: Option<u64>,
+    /// Name of the group; one of its own if not given
+    #[arg(long, conflicts_with = "partition")]
+    group: Option<String>,
+    /// read_uncommitted, which is the default, or read_committed
+    #[arg(long)]
+    isolation_level: Option<String>,
+    /// The class that prints: DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter; for internal topics
+    /// OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter
+    #[arg(long, value_name = "CLASS")]
+    formatter: Option<String>,
+    /// What is printed: print.key, print.value, print.partition, print.offset, print.timestamp, print.headers,
+    /// print.epoch, key.separator, line.separator, headers.separator, null.literal, key.deserializer, value.deserializer,
+    /// headers.deserializer
+    #[arg(long = "formatter-property", alias = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
+    properties: Vec<(String, String)>,
+    /// A properties file with the same
+    #[arg(long, value_name = "FILE")]
+    formatter_config: Option<PathBuf>,
+    /// How keys are read: Kafka's class, such as org.apache.kafka.common.serialization.LongDeserializer
+    #[arg(long, value_name = "CLASS")]
+    key_deserializer: Option<String>,
+    /// How values are read
+    #[arg(long, value_name = "CLASS")]
+    value_deserializer: Option<String>,
+    /// Go on behind a record that cannot be printed
+    #[arg(long)]
+    skip_message_on_error: bool,
+    /// For Kafka's own tests
+    #[arg(long, hide = true)]
+    enable_systest_events: bool,
+    /// A setting of the consumer, such as auto.offset.reset=earliest; stronger than --command-config
+    #[arg(long = "command-property", alias = "consumer-property", value_name = "NAME=VALUE",
+          value_parser = parse_property)]
+    consumer_properties: Vec<(String, String)>,
+}
+
+impl KafkaConsoleConsumer {
+    /// Does it.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run(self, _: &Context) -> Outcome {
+        let formatter = self.formatter()?;
+        let options = self.server.options_with(&self.consumer_properties)?;
+        let config = self.config(&options)?;
+        let mut admin = AdminSession::open(&options)?;
+        let source = self.source(&mut admin)?;
+        let silence = self.timeout_ms.map(Duration::from_millis);
+        let until = Until { count: self.max_messages, silence, ..Until::default() };
+        let mut stdout = io::stdout().lock();
+        let take = |record: &ConsumerRecord| {
+            match formatter.write(&mut stdout, record, None) {
+                Err(error) if self.skip_message_on_error && error.kind() == io::ErrorKind::InvalidData => {
+                    say(&format!("skipping {} at offset {}: {error}", record.partition, record.offset));
+                }
+                written => written?,
+            }
+            stdout.flush()
+        };
+        let consumed = consume(&admin.runtime, config, source, &until, take)?;
+        if consumed.silent {
+            eprintln!("Nothing came for {} ms.", self.timeout_ms.unwrap_or_default());
+        }
+        eprintln!("Processed a total of {} messages", consumed.count);
+        if self.enable_systest_events {
+            print_line("shutdown_complete");
+        }
+        Ok(())
+    }
+
+    /// Settings from everywhere. What is said directly is stronger, and must not contradict the others where Kafka's tool
+    /// refuses that.
+    fn config(&self, options: &ClusterOptions) -> Result<ConsumerConfig, Failure> {
+        let properties = &options.properties;
+        let mut config = ConsumerConfig {
+            cluster: options.config("console-consumer")?,
+            auto_offset_reset: if self.from_beginning { OffsetReset::Earliest } else { OffsetReset::Latest },
+            ..ConsumerConfig::default()
+        };
+        if self.partition.is_none() {
+            // Kafka's tool draws a group name and commits nothing under it.
+            let (named, known) = (self.group.as_deref(), properties.get("group.id"));
+            if let (Some(named), Some(known)) = (named, known)
+                && named != known
+            {
+                let what = "The group ids provided in different places do not match";
+                return Err(Failure::new(Exit::Usage, what, format!("'{named}' and '{known}'")));
+            }
+            config.enable_auto_commit = named.or(known).is_some();
+            let drawn = format!("console-consumer-{}", std::process::id());
+            config.group = Some(GroupConfig::new(named.or(known).unwrap_or(&drawn).into()));
+        }
+        properties.consumer(&mut config)?;
+        if self.partition.is_some() {
+            config.group = None;
+        }
+        if self.from_beginning && config.auto_offset_reset != OffsetReset::Earliest {
+            let why = "auto.offset.reset says something else; leave out one of them";
+            return Err(Failure::new(Exit::Usage, "cannot begin at the first record", why));
+        }
+        if let Some(level) = &self.isolation_level {
+            config.isolation = isolation(level).ok_or_else(|| {
+                let what = format!("`{level}` is no isolation level");
+                Failure::new(Exit::Usage, what, "it is read_committed or read_uncommitted")
+            })?;
+        }
+        Ok(config)
+    }
+
+    fn formatter(&self) -> Result<Formatter, Failure> {
+        let mut properties = Vec::new();
+        if let Some(file) = &self.formatter_config {
+            let file = Properties::read(file)?;
+            properties.extend(file.pairs().map(|(name, value)| (name.to_owned(), value.to_owned())));
+        }
+        for (name, class) in
+            [("key.deserializer", &self.key_deserializer), ("value.deserializer", &self.value_deserializer)]
+        {
+            properties.extend(class.clone().map(|class| (name.to_owned(), class)));
+        }
+        properties.extend(self.properties.iter().cloned());
+        Formatter::new(self.formatter.as_deref(), &properties)
+    }
+
+    /// What to consume.
+    fn source(&self, admin: &mut AdminSession) -> Result<Source, Failure> {
+        if let (Some(topic), Some(partition)) = (&self.topic, self.partition) {
+            let name = TopicPartition { topic: topic.as_str().into(), partition };
+            let start = match self.offset.as_deref() {
+                Some("earliest") => StartAt::Earliest,
+                Some("latest") => StartAt::Latest,
+                Some(offset) => StartAt::Offset(offset.parse().map_err(|_| {
+                    let what = format!("The provided offset value '{offset}' is incorrect");
+                    Failure::new(Exit::Usage, what, "it is earliest, latest, or a number")
+                })?),
+                None if self.from_beginning => StartAt::Earliest,
+                None => StartAt::Latest,
+            };
+            return Ok(Source::Partitions(vec![(name, start)]));
+        }
+        if let Some(topic) = &self.topic {
+            return Ok(Source::Topics(vec![topic.as_str().into()]));
+        }
+        let filter = TopicFilter::new(self.include.as_deref())?;
+        let (topics, _) = split("", admin.describe_topics(None)?, ToString::to_string);
+        let matching: Vec<_> =
+            topics.iter().filter(|(name, t)| filter.matches(name) && !t.is_internal).collect();
+        if matching.iter().all(|(name, topic)| partitions(name, topic).is_empty()) {
+            return Err(Failure::new(Exit::Failure, "nothing to consume", "no topic matches --include"));
+        }
+        Ok(Source::Topics(matching.into_iter().map(|(name, _)| name.clone()).collect()))
+    }
+}

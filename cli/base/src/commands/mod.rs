@@ -1,0 +1,8 @@
+//! The commands through which records pass, one file each. The list of all commands is `klamm_cli::commands`.
+
+pub mod consume;
+pub mod kafka;
+pub mod log;
+pub mod perf;
+pub mod produce;
+pub mod serve;

@@ -1,0 +1,264 @@
+//! `klamm produce`.
+
+use std::io::{self, BufReader, IsTerminal as _, Write as _};
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Args, ValueEnum};
+use klamm_core::client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
+use klamm_wire::ErrorCode;
+use klamm_wire::batch::Codec;
+use serde_json::{Value, json};
+
+use crate::connection::{AdminSession, ClusterOptions};
+use crate::context::Context;
+use crate::exit::{Exit, Failure, Outcome};
+use crate::logging::say;
+use crate::producing::{ParseLine, Records, produce_lines, split_key};
+use crate::properties::parse_setting;
+use crate::render::counted;
+
+/// Writes the lines of stdin, or of a file, as records.
+#[derive(Debug, Args)]
+pub struct Produce {
+    /// Topic to write to; created if the broker allows it
+    topic: String,
+    #[command(flatten)]
+    cluster: ClusterOptions,
+    /// Cut each line at the first occurrence of this into key and value
+    #[arg(short = 'K', long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    key_separator: Option<String>,
+    /// The key of all records
+    #[arg(short, long, conflicts_with = "key_separator")]
+    key: Option<String>,
+    /// A header of all records; may be repeated
+    #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_setting)]
+    headers: Vec<(String, String)>,
+    /// Write to this partition, instead of choosing by key
+    #[arg(short, long)]
+    partition: Option<i32>,
+    /// Lines with exactly this value become tombstones
+    #[arg(long, value_name = "TEXT")]
+    null: Option<String>,
+    /// How batches are compressed
+    #[arg(short = 'z', long, value_enum, default_value_t = Compression::None)]
+    compression: Compression,
+    /// How many replicas must hold a record
+    #[arg(long, value_enum, default_value_t = AcksChoice::All)]
+    acks: AcksChoice,
+    /// Do without sequences: a retry may write a record twice
+    #[arg(long)]
+    no_idempotence: bool,
+    /// Write everything in one transaction under this id: readers of committed records see all of it or nothing. Whoever
+    /// used the id before is fenced
+    #[arg(long, value_name = "ID", conflicts_with = "no_idempotence")]
+    transactional_id: Option<String>,
+    /// Commit after every so many records, instead of once at the end
+    #[arg(long, value_name = "COUNT", requires = "transactional_id", value_parser = clap::value_parser!(u64).range(1..))]
+    transaction_records: Option<u64>,
+    /// A transaction that is open for longer is aborted, in milliseconds
+    #[arg(long, value_name = "MS", requires = "transactional_id", default_value_t = 60_000)]
+    transaction_timeout_ms: u32,
+    /// How long a batch waits for more records, in milliseconds
+    #[arg(long, default_value_t = 5)]
+    linger_ms: u32,
+    /// Bytes after which a batch does not wait
+    #[arg(long, default_value_t = 16_384)]
+    batch_size: usize,
+    /// Read from this file instead of stdin
+    #[arg(short, long)]
+    file: Option<PathBuf>,
+}
+
+/// Codecs by name.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Compression {
+    None,
+    Gzip,
+    Snappy,
+    Lz4,
+    Zstd,
+}
+
+impl Compression {
+    pub(super) fn codec(self) -> Codec {
+        match self {
+            Self::None => Codec::None,
+            Self::Gzip => Codec::Gzip,
+            Self::Snappy => Codec::Snappy,
+            Self::Lz4 => Codec::Lz4,
+            Self::Zstd => Codec::Zstd,
+        }
+    }
+}
+
+/// Acknowledgements by name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum AcksChoice {
+    /// None; the broker does not even answer
+    #[value(name = "0")]
+    None,
+    /// The leader
+    #[value(name = "1")]
+    Leader,
+    /// The whole in-sync set
+    #[value(name = "all", alias = "-1")]
+    All,
+}
+
+impl AcksChoice {
+    pub(super) fn acks(self) -> Acks {
+        match self {
+            Self::None => Acks::None,
+            Self::Leader => Acks::Leader,
+            Self::All => Acks::All,
+        }
+    }
+}
+
+impl Produce {
+    /// Does it.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run(self, context: &Context) -> Outcome {
+        if self.transactional_id.is_some() && self.acks != AcksChoice::All {
+            let why = "a transaction is only whole if all in sync have it";
+            return Err(Failure::new(Exit::Usage, "--transactional-id needs --acks all", why));
+        }
+        if !context.is_json() {
+            self.say_if_new()?;
+        }
+        let timeout_ms = self.cluster.timeout_ms();
+        let mut cluster = self.cluster.config("klamm-produce")?;
+        self.cluster.knock()?;
+        cluster.request_timeout_ms = cluster.request_timeout_ms.min(timeout_ms);
+        let config = ProducerConfig {
+            acks: self.acks.acks(),
+            enable_idempotence: self.acks == AcksChoice::All && !self.no_idempotence,
+            compression: self.compression.codec(),
+            linger_ms: self.linger_ms,
+            batch_size: self.batch_size,
+            max_block_ms: timeout_ms,
+            delivery_timeout_ms: timeout_ms
+                .saturating_add(cluster.request_timeout_ms)
+                .saturating_add(self.linger_ms),
+            cluster,
+            transactional_id: self.transactional_id.as_deref().map(Into::into),
+            transaction_timeout_ms: self.transaction_timeout_ms,
+            ..ProducerConfig::default()
+        };
+        let records = Records { per_transaction: self.transaction_records, ..Records::default() };
+        let is_json = context.is_json();
+        // Whoever reads may stop early (`| head`). The records are written all the same, and only not told any more.
+        let mut untold = None;
+        let tell = |outcome: &ProducerOutcome| {
+            if is_json
+                && untold.is_none()
+                && let Some(told) = as_json(outcome)
+            {
+                untold = writeln!(io::stdout(), "{told}").err();
+            }
+        };
+        let cluster = self.cluster.clone();
+        let tally = match self.file.clone() {
+            Some(path) => {
+                let file = std::fs::File::open(&path).map_err(|error| {
+                    Failure::new(Exit::Failure, format!("cannot read {}", path.display()), error)
+                })?;
+                produce_lines(&cluster, config, BufReader::new(file), self.parser(), records, tell)?
+            }
+            None => {
+                if io::stdin().is_terminal() {
+                    say("One record per line; Ctrl-D ends.");
+                }
+                produce_lines(&cluster, config, BufReader::new(io::stdin()), self.parser(), records, tell)?
+            }
+        };
+        tally.outcome()?;
+        if let Some(error) = untold.filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
+            return Err(Failure::new(Exit::Failure, "cannot write the output", error)
+                .next("the records are in the topic all the same"));
+        }
+        if !is_json {
+            let transactions = match tally.committed {
+                0 => String::new(),
+                count => format!(" in {}", counted(count, "transaction")),
+            };
+            say(&format!("{} written{transactions}.", counted(tally.delivered, "record")));
+        }
+        if tally.interrupted {
+            return Err(Failure::new(Exit::Interrupted, "stopped", "interrupted; what was read is written"));
+        }
+        Ok(())
+    }
+
+    /// Brokers create topics that do not exist, also those that somebody has mistyped.
+    fn say_if_new(&self) -> Outcome {
+        let mut admin = AdminSession::open(&self.cluster)?;
+        let name: klamm_wire::Str = self.topic.as_str().into();
+        let described = admin.describe_topics(Some(vec![name.clone()]))?.remove(&name);
+        let is_new =
+            matches!(described, Some(Err(error)) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        if is_new {
+            say(&match admin.similar_topic(&name) {
+                Some(meant) => format!("{name} is a new topic; did you mean {meant}?"),
+                None => format!("{name} is a new topic."),
+            });
+        }
+        Ok(())
+    }
+
+    /// How a line becomes a record.
+    fn parser(self) -> Box<ParseLine> {
+        let headers: Vec<_> = self
+            .headers
+            .iter()
+            .map(|(name, value)| (name.as_str().into(), Some(Bytes::from(value.clone()))))
+            .collect();
+        let fixed_key = self.key.map(Bytes::from);
+        let topic: klamm_wire::Str = self.topic.into();
+        Box::new(move |line| {
+            let (key, value) = match &self.key_separator {
+                Some(separator) => {
+                    let (key, value) = split_key(line, separator)?;
+                    (Some(key), value)
+                }
+                None => (fixed_key.clone(), Bytes::from(line)),
+            };
+            let is_null = self.null.as_ref().is_some_and(|null| null.as_bytes() == value);
+            Ok(Some(ProducerRecord {
+                topic: topic.clone(),
+                partition: self.partition,
+                key,
+                value: (!is_null).then_some(value),
+                headers: headers.clone(),
+                ..ProducerRecord::default()
+            }))
+        })
+    }
+}
+
+/// What a program is told of an outcome.
+fn as_json(outcome: &ProducerOutcome) -> Option<Value> {
+    Some(match outcome {
+        ProducerOutcome::Delivered { record, partition, offset, timestamp_ms } => json!({
+            "record": record.0,
+            "topic": &*partition.topic,
+            "partition": partition.partition,
+            "offset": offset,
+            "timestamp": timestamp_ms,
+        }),
+        ProducerOutcome::Failed { record, reason, maybe_written } => {
+            json!({"record": record.0, "error": reason.to_string(), "maybe_written": maybe_written})
+        }
+        ProducerOutcome::TransactionEnded { committed } => {
+            json!({"transaction": if *committed { "committed" } else { "aborted" }})
+        }
+        ProducerOutcome::TransactionFailed { error, maybe_committed, .. } => {
+            json!({"transaction": "failed", "error": error.to_string(), "maybe_committed": maybe_committed})
+        }
+        ProducerOutcome::Initialized | ProducerOutcome::Flushed | ProducerOutcome::Closed => return None,
+    })
+}

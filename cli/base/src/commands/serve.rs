@@ -1,0 +1,460 @@
+//! `klamm serve`: a broker until it is told to stop.
+
+mod check;
+mod environment;
+mod login_file;
+pub mod machine;
+mod nodes;
+mod panel;
+pub mod properties;
+pub mod signals;
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+
+use klamm_core::config::{
+    Config, DriverSettings, Endpoint, FlushPolicy, Listener, LogFormat, Settings, TlsSettings,
+};
+use klamm_core::edge::Address;
+use klamm_core::event::Reason;
+use klamm_net::cluster::{ClusterConfig, Layout};
+use klamm_net::pages::Pages;
+use klamm_net::{Ended, Limits, Server, ServerConfig, StartError, TokioPlatform};
+use klamm_wire::Str;
+
+use crate::console;
+use crate::context::Context;
+use crate::exit::{Exit, Failure, Outcome};
+use crate::logging::{self, say};
+use crate::properties::Properties;
+
+/// Where data is kept unless something else is said.
+pub const DIRECTORY: &str = "klamm-data";
+/// Where JMX exporters of Kafka are scraped, so that a scrape configuration can stay as it is.
+const HTTP_PORT: u16 = 9404;
+/// A node that waits so long for others says whom it waits for.
+const SILENCE: Duration = Duration::from_secs(3);
+
+/// Starts a broker that is a whole cluster by itself, several of them, or the node that a file describes. Data
+/// directories need no preparation.
+#[derive(Debug, Args)]
+pub struct Serve {
+    /// A server.properties with Kafka's keys
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Take keys from variables of the environment, as Kafka's images do: KAFKA_LISTENERS is `listeners`, KAFKA_NODE_ID is
+    /// `node.id`, CLUSTER_ID is `cluster.id`. They count over --config
+    #[arg(long, conflicts_with = "nodes")]
+    config_from_env: bool,
+    /// Say what each line of the configuration comes to and where that differs from Kafka, and start nothing
+    #[arg(long, conflicts_with_all = ["nodes", "listen", "data", "flush"])]
+    check: bool,
+    /// So many nodes in this process: a cluster for development. They listen at the ports that follow one another, first
+    /// for clients, then for each other
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=9))]
+    nodes: Option<u16>,
+    /// Where to listen and what to tell clients [default: 127.0.0.1:9092]
+    #[arg(long, value_name = "HOST:PORT")]
+    listen: Option<String>,
+    /// Data directory, created if missing; with --nodes, one below it for each node [default: ./klamm-data]
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// When a record is acknowledged: once it is synced (survives power loss) or written (survives a crash
+    /// of the process) [default: synced]
+    #[arg(long, value_enum)]
+    flush: Option<Flush>,
+    /// What a line of the log looks like: text for people, or a JSON object with the names of the Elastic Common Schema
+    /// [default: text]
+    #[arg(long, value_enum, value_name = "FORMAT")]
+    log_format: Option<Lines>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Lines {
+    /// For people.
+    Text,
+    /// For programs.
+    Json,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Flush {
+    /// Survives power loss.
+    Synced,
+    /// Kafka's way.
+    Written,
+}
+
+impl Serve {
+    /// The node that a file describes.
+    pub fn configured(config: PathBuf) -> Self {
+        Self {
+            config: Some(config),
+            config_from_env: false,
+            check: false,
+            nodes: None,
+            listen: None,
+            data: None,
+            flush: None,
+            log_format: None,
+        }
+    }
+
+    /// Does it.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run(self, context: &Context) -> Outcome {
+        self.log_format().into_iter().for_each(logging::speak);
+        let properties = properties::gather(self.config.as_deref(), self.config_from_env)?;
+        if self.check {
+            return check::check(&properties, context);
+        }
+        let mut settings = self.settings(&properties)?;
+        self.begin_log(&mut settings, context)?;
+        let runtime = runtime(&settings.driver, self.nodes);
+        let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
+        let outcome = match self.nodes {
+            Some(nodes) => runtime.block_on(nodes::serve(self.cluster_config(settings, nodes)?, context)),
+            None => {
+                let variables = properties.entries().iter().filter(|entry| entry.line == 0).count();
+                let tls = std::mem::take(&mut settings.tls);
+                runtime.block_on(serve(self.server_config(settings)?, &tls, variables, context))
+            }
+        };
+        // Connections that are still open end with the process.
+        runtime.shutdown_background();
+        outcome
+    }
+
+    /// Has the log go where it was configured to go, from its first line on.
+    fn begin_log(&self, settings: &mut Settings, context: &Context) -> Outcome {
+        logging::configure(&settings.driver.log, self.log_format())?;
+        if self.nodes.is_none() {
+            logging::name_node(settings.config.node_id);
+        }
+        properties::log(settings);
+        settings.config.log_level = logging::level(context);
+        Ok(())
+    }
+
+    /// What was configured, if anything was, with the command line over it.
+    fn settings(&self, properties: &Properties) -> Result<Settings, Failure> {
+        let mut settings = match &self.config {
+            Some(_) => properties::settings(properties)?,
+            None if self.config_from_env => properties::settings(properties)?,
+            None => {
+                // A single node has nobody to wait for: the first consumer gets its partitions at once.
+                let node = Config {
+                    group_initial_rebalance_delay_ms: 0,
+                    http_listener: Some(self.http_listener()),
+                    ..Config::default()
+                };
+                Settings::from_properties(node, std::iter::empty::<(&str, &str)>())
+                    .map_err(|errors| properties::wrong("the defaults", &errors))?
+            }
+        };
+        if let Some(flush) = self.flush {
+            let policy = match flush {
+                Flush::Synced => FlushPolicy::Synced,
+                Flush::Written => FlushPolicy::Written,
+            };
+            settings.config.flush_policy = policy;
+            settings.config.topic.flush_policy = policy;
+        }
+        Ok(settings)
+    }
+
+    /// What the command line says of the log.
+    fn log_format(&self) -> Option<LogFormat> {
+        self.log_format.map(|format| match format {
+            Lines::Text => LogFormat::Text,
+            Lines::Json => LogFormat::Json,
+        })
+    }
+
+    /// Where a node that nobody has configured serves health and metrics: for this machine only.
+    fn http_listener(&self) -> Address {
+        let is_any = self.listen.as_ref().is_some_and(|listen| listen.ends_with(":0"));
+        Address { host: "127.0.0.1".into(), port: if is_any { 0 } else { HTTP_PORT } }
+    }
+
+    fn server_config(&self, mut settings: Settings) -> Result<ServerConfig, Failure> {
+        if let Some(listen) = &self.listen {
+            let (host, port) = address(listen)?;
+            if settings.listeners.len() > 1 {
+                let why = "--listen is one address, and the file has several listeners";
+                return Err(
+                    Failure::new(Exit::Usage, "cannot start", why).next("change `listeners` in the file")
+                );
+            }
+            let name = settings.config.listeners[0].name.clone();
+            let told = if host.is_empty() { "127.0.0.1" } else { &host };
+            settings.config.listeners =
+                vec![Listener { name: name.clone(), advertised_host: told.into(), advertised_port: port }];
+            settings.listeners = vec![Endpoint { name, host: host.into(), port }];
+            settings.without_host.clear();
+        }
+        let given = settings.log_dirs.iter().map(|dir| PathBuf::from(&**dir));
+        let mut log_dirs: Vec<PathBuf> = self.data.clone().map_or_else(|| given.collect(), |dir| vec![dir]);
+        settings.config.metadata_dir_apart &= self.data.is_none();
+        if log_dirs.is_empty() {
+            log_dirs.push(DIRECTORY.into());
+        }
+        machine::name_listeners(&mut settings);
+        for directory in &log_dirs {
+            if let Ok(Some(Layout { nodes, .. })) = Layout::read(directory) {
+                let why =
+                    format!("{} holds a cluster of {nodes} nodes, not a single one", directory.display());
+                return Err(Failure::new(Exit::Failure, "cannot start", why)
+                    .next(format!("add --nodes {nodes}, or choose another directory with --data")));
+            }
+        }
+        machine::begin_quorum(&settings, &log_dirs)?;
+        Ok(ServerConfig {
+            node: settings.config,
+            seed: seed(),
+            listeners: settings.listeners,
+            log_dirs,
+            limits: limits(&settings.driver, 1),
+        })
+    }
+
+    fn cluster_config(&self, settings: Settings, nodes: u16) -> Result<ClusterConfig, Failure> {
+        nodes::refuse_places(&settings.config)?;
+        let (host, first_port) = address(self.listen.as_deref().unwrap_or("127.0.0.1:9092"))?;
+        if host.is_empty() {
+            let why = "the nodes tell each other where they listen, so --listen needs a host";
+            return Err(Failure::new(Exit::Usage, "cannot start", why).next("try --listen 127.0.0.1:9092"));
+        }
+        if first_port.checked_add(2 * nodes - 1).is_none() {
+            let why = format!("{nodes} nodes need {} ports from {first_port} on", 2 * nodes);
+            return Err(
+                Failure::new(Exit::Usage, "cannot start", why).next("choose a lower port with --listen")
+            );
+        }
+        Ok(ClusterConfig {
+            nodes,
+            host,
+            first_port,
+            directory: self.data.clone().unwrap_or_else(|| DIRECTORY.into()),
+            limits: limits(&settings.driver, usize::from(nodes)),
+            node: nodes::shared(settings.config, nodes),
+            seed: seed(),
+        })
+    }
+}
+
+/// The threads of connections. One that is the only one runs the logic of a single node, too: nothing has to be woken then.
+fn runtime(driver: &DriverSettings, nodes: Option<u16>) -> std::io::Result<tokio::runtime::Runtime> {
+    let mut builder = match driver.network_threads {
+        Some(1) if nodes.is_none() => tokio::runtime::Builder::new_current_thread(),
+        _ => tokio::runtime::Builder::new_multi_thread(),
+    };
+    if let Some(threads) = driver.network_threads {
+        builder.worker_threads(usize::from(threads));
+    }
+    builder.enable_all().build()
+}
+
+fn seed() -> u64 {
+    RandomState::new().hash_one(std::process::id())
+}
+
+/// The adapter's bounds, for each of so many nodes in this process.
+fn limits(driver: &DriverSettings, nodes: usize) -> Limits {
+    let default = Limits::default();
+    let (open_files, possible) = shares(descriptors() / nodes);
+    let connections = driver.connections_max.map_or(default.connections, |max| max as usize);
+    if driver.connections_max.is_some() && connections > possible {
+        let what = "max.connections is more than the system lets this process open (ulimit -n)";
+        tracing::warn!(configured = connections, possible, "{what}");
+    }
+    let request_bytes = driver.request_bytes_max.unwrap_or(default.request_bytes);
+    Limits {
+        open_files,
+        disk_threads: driver.io_threads.map_or(default.disk_threads, usize::from),
+        connections: connections.min(possible),
+        request_bytes: request_bytes / nodes as u64,
+        ..default
+    }
+}
+
+async fn serve(
+    config: ServerConfig,
+    tls: &BTreeMap<Str, TlsSettings>,
+    variables: usize,
+    context: &Context,
+) -> Outcome {
+    let mut signals = signals::Signals::new()
+        .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+    let panel = panel::Panel::new(&config, variables);
+    let clients = config.node.listeners.iter().position(|at| !config.node.is_controller_listener(&at.name));
+    let log_dirs = config.log_dirs.clone();
+    let waits_for = waits_for(&config.node);
+    let pages = pages(&config.node);
+    let mut bound = Server::bind(TokioPlatform::current(), config).await.map_err(|error| told(&error))?;
+    pages.into_iter().for_each(|pages| bound.serve_pages(pages));
+    bound
+        .secure(tls)
+        .map_err(|error| Failure::new(Exit::Usage, "cannot speak TLS", error).next("correct this key"))?;
+    let mut server = bound.launch().map_err(|error| told(&error))?;
+    let is_ready = tokio::select! {
+        ready = server.ready() => ready.map(|()| true).map_err(|error| told(&error))?,
+        () = signals.next() => false,
+        // Never the first to end.
+        () = say_after(SILENCE, &waits_for) => unreachable!("it has nothing to say but once"),
+    };
+    if is_ready {
+        match (panel, clients) {
+            (Some(panel), Some(clients)) => {
+                panel.print(server.addresses()[clients], server.http_address(), context)
+            }
+            _ => panel::controller(server.addresses()[0], server.http_address(), context),
+        }
+        tokio::select! {
+            ended = server.ended() => return outcome(ended, &log_dirs),
+            () = signals.next() => {}
+        }
+    }
+    say("stopping in order; press Ctrl-C again to stop at once");
+    tokio::select! {
+        ended = server.shutdown() => outcome(ended, &log_dirs),
+        () = signals.next() => {
+            let why = "the stop was cut short";
+            Err(Failure::new(Exit::Interrupted, "stopped at once", why).next("the next start recovers the logs"))
+        }
+    }
+}
+
+/// The console of a node, unless nobody wants it. A controller without clients has none: it could ask nobody.
+fn pages(node: &Config) -> Option<Pages> {
+    (node.console && node.roles.broker).then(|| console::pages(node.console_read_only))
+}
+
+/// Whom a node cannot do without, in words; empty for one that is alone.
+fn waits_for(node: &Config) -> String {
+    let voters: Vec<String> =
+        node.quorum_voters.iter().map(|voter| format!("{}@{}", voter.id, voter.address)).collect();
+    let servers: Vec<String> = node.quorum_bootstrap_servers.iter().map(ToString::to_string).collect();
+    match (node.is_own_quorum(), voters.is_empty()) {
+        (true, _) => String::new(),
+        (false, false) => format!("a majority of the voters {}", voters.join(", ")),
+        (false, true) => format!("the quorum behind {}", servers.join(", ")),
+    }
+}
+
+/// Says once, after a while, what a start waits for. Never ends.
+async fn say_after(silence: Duration, waits_for: &str) {
+    tokio::time::sleep(silence).await;
+    if !waits_for.is_empty() {
+        say(&format!("waiting for {waits_for}"));
+    }
+    std::future::pending().await
+}
+
+fn outcome(ended: Ended, log_dirs: &[PathBuf]) -> Outcome {
+    match ended {
+        Ended::Halted(Reason::Shutdown) => Ok(()),
+        Ended::Halted(Reason::LogDirFailed { dir, kind }) => {
+            let why = format!("{}: {kind}", log_dirs[usize::from(dir)].display());
+            let next = "check the disk, then start again: what was acknowledged is recovered";
+            Err(Failure::new(Exit::Failure, "the broker has stopped", why).next(next))
+        }
+        Ended::Halted(Reason::Refused(why)) => {
+            Err(Failure::new(Exit::Failure, "the broker has stopped", why))
+        }
+        Ended::Dropped | Ended::Panicked => {
+            let why = "an internal check failed, the message above says where";
+            let next = "start again (what was acknowledged is recovered) and report this as a bug";
+            Err(Failure::new(Exit::Failure, "the broker has stopped", why).next(next))
+        }
+    }
+}
+
+/// What went wrong with a start, and what to do about it.
+fn told(error: &StartError) -> Failure {
+    let next = match error {
+        StartError::AddressInUse(_) => "stop that process or choose another address with --listen",
+        StartError::Listen(..) => "choose another address with --listen",
+        StartError::Directory(..) => "choose another directory with --data or change its permissions",
+        StartError::DirectoryInUse(_) => "stop that process or choose another directory with --data",
+        StartError::Refused(_) => {
+            "no data was changed; to start without it, choose another directory with --data"
+        }
+        StartError::DirectoryFailed(..) => "check the disk; -v says more",
+        StartError::Config(_) => "check --config and --listen",
+        StartError::Thread(_) => "this may be a bug; -v says more",
+    };
+    Failure::new(Exit::Failure, "cannot start", error).next(next)
+}
+
+/// `host:port`, which clients are told, too; an IPv6 address stands in brackets.
+fn address(text: &str) -> Result<(String, u16), Failure> {
+    let parsed = text.rsplit_once(':').and_then(|(host, port)| {
+        let host = host.strip_prefix('[').map_or(Some(host), |rest| rest.strip_suffix(']'))?;
+        Some((host.to_owned(), port.parse().ok()?))
+    });
+    let (host, port) = parsed.ok_or_else(|| {
+        let why = format!("'{text}' does not read HOST:PORT");
+        Failure::new(Exit::Usage, "cannot listen", why).next("try --listen 127.0.0.1:9092")
+    })?;
+    if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
+        let next =
+            "name an address they can reach, or set `listeners` and `advertised.listeners` with --config";
+        let why = format!("clients cannot connect to {host}");
+        return Err(Failure::new(Exit::Usage, "cannot start", why).next(next));
+    }
+    Ok((host, port))
+}
+
+/// Files held open for logs, and connections, of so many descriptors. Some are left for listeners, for other nodes, and for what
+/// is open for a moment only.
+fn shares(descriptors: usize) -> (usize, usize) {
+    let usable = descriptors - (descriptors / 4).min(192);
+    let open_files = (usable / 2).clamp(1, 8192);
+    (open_files, (usable - open_files).max(1))
+}
+
+/// How many files and connections the system lets this process open, once it has asked for all it may have.
+fn descriptors() -> usize {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let limit = getrlimit(Resource::Nofile);
+    // What cannot be raised stays as it is.
+    let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
+    let usable = if raised.is_ok() { limit.maximum } else { limit.current };
+    usize::try_from(usable.unwrap_or(u64::MAX)).unwrap_or(usize::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: however many clients come, the logs keep their files, and something is left for the rest. Source: `ulimit -n` of
+    /// shells, of containers, and without an end.
+    #[test]
+    fn clients_do_not_take_the_descriptors_of_logs() {
+        for descriptors in [64, 256, 1024, 4096, 1 << 20, usize::MAX] {
+            let (files, connections) = shares(descriptors);
+            assert!(files >= (descriptors / 3).min(8192), "{descriptors}: {files}");
+            assert!(connections >= files, "{descriptors}: {connections}");
+            let rest = descriptors - files - connections;
+            assert!(rest >= (descriptors / 4).min(192), "{descriptors}: {rest}");
+        }
+    }
+
+    /// Goal: clients are never told an address that only means something to the broker, as in a properties file.
+    #[test]
+    fn an_address_to_listen_at_can_be_connected_to() {
+        assert_eq!(address("[::1]:9092"), Ok(("::1".to_owned(), 9092)));
+        assert_eq!(address(":9092"), Ok((String::new(), 9092)));
+        for wrong in ["0.0.0.0:9092", "[::]:9092", "localhost", "localhost:99999"] {
+            assert_eq!(address(wrong).unwrap_err().exit, Exit::Usage, "{wrong}");
+        }
+    }
+}

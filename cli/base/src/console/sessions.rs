@@ -1,0 +1,203 @@
+//! Who has logged in. A session is a cookie in the browser and clients of the cluster here.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use axum::http::HeaderMap;
+use axum::http::header::{COOKIE, HOST, ORIGIN};
+use ring::rand::{SecureRandom as _, SystemRandom};
+
+use super::groups::LagHistory;
+use crate::connection::{AdminSession, ClusterOptions};
+use crate::exit::Failure;
+
+/// So many people are logged in at a time; the one who was away for longest has to log in again.
+const SESSIONS_MAX: usize = 32;
+/// A session ends when it was not used for so long, as when its page was closed.
+const IDLE_MAX: Duration = Duration::from_secs(30 * 60);
+/// A session ends after a day's work.
+const AGE_MAX: Duration = Duration::from_secs(12 * 60 * 60);
+/// So many clients are kept for the next page.
+const CLIENTS_KEPT_MAX: usize = 2;
+const NAME: &str = "klamm-session";
+
+/// What the last change has come to.
+pub(super) struct Notice {
+    pub(super) is_good: bool,
+    pub(super) sentence: String,
+}
+
+/// Somebody who has logged in.
+pub(super) struct Session {
+    pub(super) user: String,
+    /// Stands in each form: a page of another site does not know it.
+    pub(super) token: String,
+    /// How the cluster is reached with this login.
+    pub(super) options: ClusterOptions,
+    pub(super) lags: Mutex<LagHistory>,
+    clients: Mutex<Vec<AdminSession>>,
+    notice: Mutex<Option<Notice>>,
+    begun: Instant,
+    used: Mutex<Instant>,
+}
+
+/// Nobody leaves behind something half done.
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Session {
+    fn is_over(&self) -> bool {
+        self.begun.elapsed() > AGE_MAX || lock(&self.used).elapsed() > IDLE_MAX
+    }
+
+    /// Does something with a client of the cluster. Waits for brokers.
+    pub(super) fn with_admin<T>(
+        &self,
+        act: impl FnOnce(&mut AdminSession) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let kept = lock(&self.clients).pop();
+        let mut admin = match kept {
+            Some(admin) => admin,
+            None => AdminSession::quiet(&self.options, "klamm-console")?,
+        };
+        let done = act(&mut admin);
+        let mut clients = lock(&self.clients);
+        if clients.len() < CLIENTS_KEPT_MAX && !admin.is_kept_waiting() {
+            clients.push(admin);
+        }
+        done
+    }
+
+    /// To be shown on the next page.
+    pub(super) fn tell(&self, notice: Notice) {
+        *lock(&self.notice) = Some(notice);
+    }
+
+    /// What is to be shown, once.
+    pub(super) fn notice(&self) -> Option<Notice> {
+        lock(&self.notice).take()
+    }
+}
+
+/// Everybody who has logged in, by the secret in the cookie.
+#[derive(Default)]
+pub(super) struct Sessions(Mutex<BTreeMap<String, Arc<Session>>>);
+
+impl Sessions {
+    /// Whose cookie this is.
+    pub(super) fn of(&self, headers: &HeaderMap) -> Option<Arc<Session>> {
+        let key = key_of(headers)?;
+        let mut all = lock(&self.0);
+        all.retain(|_, session| !session.is_over());
+        let session = all.get(&key)?;
+        *lock(&session.used) = Instant::now();
+        Some(session.clone())
+    }
+
+    /// Lets somebody in. The cookie to be set.
+    pub(super) fn begin(&self, user: &str, options: ClusterOptions) -> String {
+        let now = Instant::now();
+        let session = Session {
+            user: user.to_owned(),
+            token: secret(),
+            options,
+            lags: Mutex::default(),
+            clients: Mutex::default(),
+            notice: Mutex::default(),
+            begun: now,
+            used: Mutex::new(now),
+        };
+        let key = secret();
+        let mut all = lock(&self.0);
+        all.retain(|_, session| !session.is_over());
+        if all.len() >= SESSIONS_MAX {
+            let longest =
+                all.iter().min_by_key(|(_, session)| *lock(&session.used)).map(|(key, _)| key.clone());
+            longest.and_then(|key| all.remove(&key));
+        }
+        all.insert(key.clone(), Arc::new(session));
+        format!("{NAME}={key}; Path=/; HttpOnly; SameSite=Strict")
+    }
+
+    /// Ends a session. The cookie to be set.
+    pub(super) fn end(&self, headers: &HeaderMap) -> String {
+        if let Some(key) = key_of(headers) {
+            lock(&self.0).remove(&key);
+        }
+        format!("{NAME}=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0")
+    }
+}
+
+/// Something that nobody can guess.
+fn secret() -> String {
+    let mut bytes = [0; 32];
+    SystemRandom::new().fill(&mut bytes).expect("the system draws random numbers");
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn key_of(headers: &HeaderMap) -> Option<String> {
+    let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
+    let mut pairs =
+        cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
+    pairs.find(|(name, _)| *name == NAME).map(|(_, key)| key.to_owned())
+}
+
+/// Whether a form was sent by a page of this address. Browsers say where one comes from.
+pub fn is_own(headers: &HeaderMap) -> bool {
+    let Some(origin) = headers.get(ORIGIN) else { return true };
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let origin = origin.to_str().unwrap_or_default();
+    origin.split_once("://").is_some_and(|(_, at)| at.eq_ignore_ascii_case(host))
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::HeaderValue;
+
+    use super::*;
+
+    fn headers(pairs: &[(axum::http::HeaderName, &str)]) -> HeaderMap {
+        pairs
+            .iter()
+            .map(|(name, value)| (name.clone(), HeaderValue::from_str(value).expect("legal")))
+            .collect()
+    }
+
+    fn cookie(set: &str) -> HeaderMap {
+        headers(&[(COOKIE, &format!("other=1; {}", set.split(';').next().expect("one")))])
+    }
+
+    /// Goal: a cookie leads to its session until that ends, and no other does.
+    #[test]
+    fn a_session_belongs_to_its_cookie() {
+        let sessions = Sessions::default();
+        let set = sessions.begin("alice", ClusterOptions::of("127.0.0.1:9092"));
+        assert!(set.contains("HttpOnly") && set.contains("SameSite=Strict"), "{set}");
+        assert_eq!(sessions.of(&cookie(&set)).map(|session| session.user.clone()).as_deref(), Some("alice"));
+        assert!(
+            sessions.of(&cookie("klamm-session=0")).is_none() && sessions.of(&HeaderMap::new()).is_none()
+        );
+        sessions.end(&cookie(&set));
+        assert!(sessions.of(&cookie(&set)).is_none());
+    }
+
+    /// Goal: who logs in again and again does not fill the memory.
+    #[test]
+    fn the_number_of_sessions_has_a_bound() {
+        let sessions = Sessions::default();
+        let first = sessions.begin("a", ClusterOptions::of("h:1"));
+        let others: Vec<String> =
+            (0..SESSIONS_MAX).map(|_| sessions.begin("b", ClusterOptions::of("h:1"))).collect();
+        assert!(sessions.of(&cookie(&first)).is_none());
+        assert!(others.iter().all(|other| sessions.of(&cookie(other)).is_some()));
+    }
+
+    #[test]
+    fn forms_of_other_sites_are_told() {
+        let from = |origin| is_own(&headers(&[(HOST, "localhost:9404"), (ORIGIN, origin)]));
+        assert!(from("http://localhost:9404") && is_own(&HeaderMap::new()));
+        assert!(!from("http://evil.example") && !from("null") && !from("http://localhost:9405"));
+    }
+}
