@@ -2,10 +2,8 @@
 
 use std::process::ExitCode;
 
-/// Its threads return what has not been used for some seconds to the system, beside those that work.
-#[cfg(all(feature = "jemalloc", target_os = "linux"))]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+#[cfg(feature = "jemalloc")]
+use klamm_allocator as _;
 
 fn main() -> ExitCode {
     klamm_cli::main()

@@ -3,7 +3,7 @@
 //! `cargo bench --bench instructions` compares with what `recorded.txt` beside this file says, and fails where a path
 //! takes 5 % more; with `-- --write`, it writes down what it has found, and with `-- --times`, it takes the time instead.
 //!
-//! It is a part of the program's package, and so it measures the very build that people run.
+//! It is built together with the program, and so it measures the very build that people run.
 
 mod rig;
 mod times;
