@@ -73,7 +73,7 @@ pub(super) fn draw_compaction(random: &mut Stream, config: Config) -> Config {
     Config {
         topic,
         cleaner_backoff_ms: long(random.scaled(20, 3_000)),
-        cleaner_dedupe_buffer_bytes: random.scaled(100, 100_000),
+        cleaner_dedupe_buffer_bytes: random.scaled(40, 40_000),
         cleaner_io_buffer_bytes: u32::try_from(random.scaled(100, 1 << 16)).expect("small"),
         ..config
     }

@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use klamm_wire::batch::{BatchError, BatchHeader, BatchView, Batches, Retained, emptied, retain};
 
-use super::keys::{Keys, cost};
+use super::keys::Keys;
 use crate::log::batch::next_offset;
 use crate::log::transactions::{AbortedTransaction, Marker};
 use crate::sorted::{SortedMap, SortedSet};
@@ -68,15 +68,14 @@ impl Search {
     /// # Errors
     /// A batch is damaged.
     pub(super) fn read(&mut self, batches: &Bytes) -> Result<bool, BatchError> {
-        let mut used = self.keys.size_bytes();
-        let (mut found, mut has_room) = (SortedMap::new(), true);
+        let mut has_room = true;
         for batch in Batches::new(batches.clone()) {
             let batch = batch?;
             let header = batch.header();
             if header.last_offset() < self.upto {
                 continue;
             }
-            if used > self.limit {
+            if !self.keys.has_room(header.last_offset(), self.limit) {
                 has_room = false;
                 break;
             }
@@ -85,17 +84,15 @@ impl Search {
                 continue;
             }
             batch.verify_crc()?;
-            for record in batch.records_decompressed(usize::MAX)? {
+            for (index, record) in (0..).zip(batch.records_decompressed(usize::MAX)?) {
                 let record = record?;
                 let offset = header.base_offset + Offset::from(record.offset_delta);
-                // A copy: a slice would keep the whole chunk in memory.
-                if let Some(key) = record.key.map(|key| Bytes::copy_from_slice(&key)) {
-                    used += if found.contains_key(&key) { 0 } else { cost(&key) };
-                    found.insert(key, offset);
+                if let Some(key) = record.key {
+                    self.keys.note(&key, offset).ok_or(BatchError::Record { index })?;
                 }
             }
         }
-        self.keys.add(found);
+        self.keys.sort_in(self.limit);
         Ok(has_room)
     }
 }
@@ -283,6 +280,7 @@ pub(super) mod tests {
 
     use klamm_wire::batch::{BatchBuilder, ControlRecord};
 
+    use super::super::keys::ENTRY_BYTES;
     use super::*;
 
     /// A record for each letter, which is its key: a capital deletes it, and a dot has none.
@@ -366,7 +364,7 @@ pub(super) mod tests {
     #[test]
     fn keys_are_looked_for_as_far_as_there_is_room() {
         let keys = Keys::default();
-        let room = 3 * cost(b"a");
+        let room = 4 * ENTRY_BYTES - 1;
         let mut search = Search { keys, limit: room, aborted: aborted(7, 6, 7), upto: 2 };
         let batches = [
             plain(0, "xy"),
@@ -385,14 +383,15 @@ pub(super) mod tests {
         };
         let expected = [('a', 4), ('b', 5), ('d', 8), ('e', 2)];
         assert_eq!((known(&search), search.upto), (expected.to_vec(), 9));
-        assert_eq!(search.keys.size_bytes(), 4 * 65);
+        assert_eq!(search.keys.size_bytes(), 4 * ENTRY_BYTES);
         assert_eq!((search.read(&batches), search.upto), (Ok(false), 9), "it is as full as before");
     }
 
     /// At 5000 ms, `a` has a newer record behind all that is looked at.
     fn rules() -> Rules {
         let mut keys = Keys::default();
-        keys.add([(Bytes::from_static(b"a"), 90)].into());
+        keys.note(b"a", 90).expect("it is the first");
+        keys.sort_in(0);
         let by_batch = KnownProducer { epoch: 3, last_offsets: [13].into() };
         let by_marker = KnownProducer { epoch: 3, last_offsets: Vec::new() };
         Rules {

@@ -1,72 +1,162 @@
 //! The newest offset of each key in the part of a log that was not compacted before.
 //!
-//! Keys are kept whole: two that share a hash would cost a record. What was found is kept in sorted runs, each at least
-//! twice as long as the one behind it, so that a chunk of the log adds to them without the others being copied, and a key
-//! is looked up in a few of them.
+//! A key is known by 128 bits of its SHA-256, and takes [`ENTRY_BYTES`] however long it is. Kafka does the same with MD5, for which people
+//! can make two keys with one hash.
+//!
+//! A job must not change what the node has given it, so nothing here is changed in place. The entries lie in sorted runs that the node and
+//! its job share. What a chunk of the log adds is a new run, which is merged with those that are not much longer. The runs are divided into
+//! shards by hash, and a job merges only so many shards: both the old and the merged runs are in memory until it ends.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
+use sha2::{Digest as _, Sha256};
 
-use crate::sorted::SortedMap;
 use crate::types::Offset;
 
-/// What a key costs besides its bytes.
-const KEY_OVERHEAD: u64 = 64;
+/// What a key takes of memory.
+pub(super) const ENTRY_BYTES: u64 = size_of::<Entry>() as u64;
+const SHARDS: usize = 64;
+/// A run is at least so many times as long as the next one. At most a seventh more entries than keys follow from it.
+const RUN_RATIO: usize = 8;
+/// One part in so many of the memory is kept for merging.
+const MERGING_SHARE: u64 = 16;
+/// So many entries may be merged by a job, however little memory there is.
+const MERGED_MIN: u64 = 4096;
 
-type Run = Arc<[(Bytes, Offset)]>;
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[repr(C, packed(4))]
+struct Entry {
+    hash: u128,
+    /// Behind [`Keys::base`].
+    offset: u32,
+}
+
+/// In the order of their hashes, each once.
+type Run = Arc<Vec<Entry>>;
 
 /// The keys, found in the order of their offsets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Keys {
-    /// Newest last.
-    runs: Vec<Run>,
+    /// The offset of the first key.
+    base: Option<Offset>,
+    /// What is not in a run yet.
+    noted: Vec<Entry>,
+    /// The runs of each shard, newest last. Empty until there is a key.
+    shards: Vec<Vec<Run>>,
+    /// How many entries all runs have.
+    len: usize,
+    /// The shard that the next job merges first.
+    next_shard: usize,
 }
 
 impl Keys {
-    /// The newest offset of a key; `None` if it was not met.
+    /// The newest offset of a key, of those that are [sorted in](Self::sort_in); `None` if it was not met.
     pub(super) fn newest(&self, key: &[u8]) -> Option<Offset> {
-        self.runs.iter().rev().find_map(|run| {
-            let place = run.binary_search_by(|(other, _)| (**other).cmp(key)).ok()?;
-            Some(run[place].1)
-        })
+        let (base, hash) = (self.base?, hash_of(key));
+        let entry = self.shards.get(shard_of(hash))?.iter().rev().find_map(|run| find(run, hash))?;
+        Some(base + Offset::from(entry.offset))
     }
 
     /// What the keys take of memory, in bytes.
     pub(super) fn size_bytes(&self) -> u64 {
-        self.runs.iter().flat_map(|run| run.iter()).map(|(key, _)| cost(key)).sum()
+        (self.len + self.noted.len()) as u64 * ENTRY_BYTES
     }
 
-    /// Adds what was found behind everything known so far.
-    pub(super) fn add(&mut self, found: SortedMap<Bytes, Offset>) {
-        let mut run: Vec<(Bytes, Offset)> = found.into_iter().collect();
-        while self.runs.last().is_some_and(|last| last.len() < run.len() * 2) {
-            run = merge(&self.runs.pop().expect("just looked at"), run);
+    /// Whether the keys of a batch that ends at `last_offset` may be added, with `limit` bytes for all. Those of the first batch always may.
+    pub(super) fn has_room(&self, last_offset: Offset, limit: u64) -> bool {
+        let is_near = self.base.is_none_or(|base| last_offset - base <= Offset::from(u32::MAX));
+        is_near && self.size_bytes() <= limit - limit / MERGING_SHARE
+    }
+
+    /// Notes a key behind all that were noted so far. `None` if its offset is none of a batch that [has room](Self::has_room).
+    pub(super) fn note(&mut self, key: &[u8], offset: Offset) -> Option<()> {
+        let offset = u32::try_from(offset - *self.base.get_or_insert(offset)).ok()?;
+        self.noted.push(Entry { hash: hash_of(key), offset });
+        Some(())
+    }
+
+    /// Makes runs of what was noted, with `limit` bytes for all.
+    pub(super) fn sort_in(&mut self, limit: u64) {
+        let mut noted = core::mem::take(&mut self.noted);
+        if noted.is_empty() {
+            return;
         }
-        if !run.is_empty() {
-            self.runs.push(run.into());
+        self.shards.resize(SHARDS, Vec::new());
+        // The newest of each key first, which is the one that stays.
+        noted.sort_unstable_by_key(|entry| (shard_of(entry.hash), entry.hash, !entry.offset));
+        noted.dedup_by_key(|entry| entry.hash);
+        self.len += noted.len();
+        for run in noted.chunk_by(|one, other| shard_of(one.hash) == shard_of(other.hash)) {
+            self.shards[shard_of(run[0].hash)].push(Arc::new(run.to_vec()));
         }
+        let mut allowed = (limit / MERGING_SHARE / ENTRY_BYTES).max(MERGED_MIN);
+        for _ in 0..SHARDS {
+            allowed = allowed.saturating_sub(self.merge_shard(self.next_shard) as u64);
+            self.next_shard = (self.next_shard + 1) % SHARDS;
+            if allowed == 0 {
+                break;
+            }
+        }
+    }
+
+    /// Merges the newest runs of a shard until each is much shorter than the one before. Returns how many entries are in new memory.
+    fn merge_shard(&mut self, shard: usize) -> usize {
+        let runs = &mut self.shards[shard];
+        let mut made = 0;
+        // Not only the last two: a shard that had to wait has got several.
+        while let Some(place) = runs.windows(2).rposition(|pair| pair[0].len() < pair[1].len() * RUN_RATIO) {
+            let newer = runs.remove(place + 1);
+            let merged = merge(&runs[place], &newer);
+            self.len -= runs[place].len() + newer.len() - merged.len();
+            made = made.max(merged.len());
+            runs[place] = Arc::new(merged);
+        }
+        made
     }
 }
 
-/// What a key takes of memory, in bytes.
-pub(super) fn cost(key: &[u8]) -> u64 {
-    key.len() as u64 + KEY_OVERHEAD
+fn hash_of(key: &[u8]) -> u128 {
+    u128::from_le_bytes(*Sha256::digest(key).first_chunk().expect("SHA-256 has 32 bytes"))
+}
+
+/// By the lowest bits, so that the highest are spread evenly within each shard.
+fn shard_of(hash: u128) -> usize {
+    hash as usize % SHARDS
+}
+
+/// The entry of a hash. Hashes are spread evenly, so its value says about where it is: a few looks into memory instead of twenty.
+fn find(run: &[Entry], hash: u128) -> Option<Entry> {
+    let last = run.len().checked_sub(1)?;
+    let expected = |hash: u128| (((hash >> 64) * run.len() as u128) >> 64) as usize;
+    let mut place = expected(hash);
+    for _ in 0..2 {
+        place = (place + expected(hash)).saturating_sub(expected(run[place].hash)).min(last);
+    }
+    let mut reach = 2;
+    loop {
+        let (from, to) = (place.saturating_sub(reach), last.min(place + reach));
+        if (from == 0 || { run[from].hash } <= hash) && (to == last || { run[to].hash } >= hash) {
+            let near = &run[from..=to];
+            return near.binary_search_by_key(&hash, |entry| entry.hash).ok().map(|found| near[found]);
+        }
+        reach *= 4;
+    }
 }
 
 /// Both runs in one; where they share a key, the newer one knows better.
-fn merge(older: &[(Bytes, Offset)], newer: Vec<(Bytes, Offset)>) -> Vec<(Bytes, Offset)> {
+fn merge(older: &[Entry], newer: &[Entry]) -> Vec<Entry> {
     let mut merged = Vec::with_capacity(older.len() + newer.len());
-    let mut older = older.iter().peekable();
+    let mut rest = older;
     for entry in newer {
-        while let Some(before) = older.next_if(|before| before.0 < entry.0) {
-            merged.push(before.clone());
-        }
-        older.next_if(|same| same.0 == entry.0);
-        merged.push(entry);
+        let hash = entry.hash;
+        let (before, behind) = rest.split_at(rest.iter().take_while(|it| { it.hash } < hash).count());
+        merged.extend_from_slice(before);
+        merged.push(*entry);
+        rest = &behind[usize::from(behind.first().is_some_and(|same| { same.hash } == hash))..];
     }
-    merged.extend(older.cloned());
+    merged.extend_from_slice(rest);
+    merged.shrink_to_fit();
     merged
 }
 
@@ -74,39 +164,75 @@ fn merge(older: &[(Bytes, Offset)], newer: Vec<(Bytes, Offset)>) -> Vec<(Bytes, 
 mod tests {
     use super::*;
     use crate::rng::Rng;
+    use crate::sorted::{SortedMap, SortedSet};
 
-    /// Goal: however the log is cut into chunks, each key has its newest offset. Method: a plain map beside it.
+    /// Goal: however the log is cut into chunks, and whether shards are merged at once or later, each key has its newest offset.
+    /// Method: a plain map beside it.
     #[test]
     fn each_key_has_its_newest_offset() {
-        for seed in 0..50 {
+        for seed in 0..24 {
             let mut rng = Rng::new(seed);
-            let (mut keys, mut model, mut offset) = (Keys::default(), SortedMap::new(), 0);
+            let (kinds, chunk) = if seed % 4 == 0 { (20_000, 3_000) } else { (300, 60) };
+            let (mut keys, mut model, mut offset) = (Keys::default(), SortedMap::new(), 1 << 40);
             for _ in 0..rng.below(30) {
-                let mut found = SortedMap::new();
-                for _ in 0..rng.below(20) {
-                    let key = Bytes::copy_from_slice(&rng.below(60).to_be_bytes());
-                    found.insert(key.clone(), offset);
+                for _ in 0..rng.below(chunk) {
+                    let key = rng.below(kinds).to_be_bytes();
+                    keys.note(&key, offset).expect("it is near");
                     model.insert(key, offset);
                     offset += 1;
                 }
-                keys.add(found);
-                assert!(keys.runs.windows(2).all(|pair| pair[0].len() >= pair[1].len()));
+                keys.sort_in(0);
             }
-            for key in 0..70_u64 {
-                let key = key.to_be_bytes();
-                assert_eq!(keys.newest(&key), model.get(&key[..]).copied(), "seed {seed}");
+            for key in (0..kinds + 10).map(u64::to_be_bytes) {
+                assert_eq!(keys.newest(&key), model.get(&key).copied(), "seed {seed}");
+            }
+            assert_eq!(keys.len, keys.shards.iter().flatten().map(|run| run.len()).sum(), "seed {seed}");
+        }
+    }
+
+    /// Goal: what holds five million keys in 128 MiB holds a hundredth of them in a hundredth of that, though each comes twice; and the
+    /// runs of a node and of its job together stay within the limit.
+    #[test]
+    fn keys_that_come_twice_fit_and_merging_stays_within_the_limit() {
+        let (count, limit) = (50_000, (128 << 20) / 100);
+        let mut keys = Keys::default();
+        for first in (0..2 * count).step_by(50) {
+            let of_node = keys.clone();
+            assert!(keys.has_room(first + 49, limit), "at {first}");
+            (first..first + 50)
+                .for_each(|at: Offset| keys.note(&(at % count).to_be_bytes(), at).expect("near"));
+            keys.sort_in(limit);
+            let runs = [&of_node, &keys].into_iter().flat_map(|keys| keys.shards.iter().flatten());
+            let runs: SortedSet<_> = runs.map(|run| (Arc::as_ptr(run), run.capacity() as u64)).collect();
+            assert!(
+                runs.iter().map(|(_, entries)| entries * ENTRY_BYTES).sum::<u64>() <= limit,
+                "at {first}"
+            );
+        }
+        assert_eq!(keys.newest(&7_i64.to_be_bytes()), Some(count + 7));
+    }
+
+    /// Goal: a search does not rely on hashes being spread evenly, since producers choose the keys.
+    #[test]
+    fn hashes_that_lie_close_together_are_found() {
+        for first in [0, 1 << 127, u128::MAX - 2_000] {
+            let run: Vec<_> =
+                (0..1_000).map(|offset| Entry { hash: first + 2 * u128::from(offset), offset }).collect();
+            for entry in &run {
+                assert_eq!((find(&run, entry.hash), find(&run, entry.hash + 1)), (Some(*entry), None));
             }
         }
     }
 
-    /// Goal: what is found is joined with runs that are not twice as long, each key once, and its memory is counted.
+    /// Goal: offsets that an entry cannot hold are left to the next pass.
     #[test]
-    fn runs_are_joined_unless_they_are_twice_as_long() {
-        let mut keys = Keys::default();
-        for (found, lengths) in [("abcd", &[4][..]), ("ef", &[4, 2]), ("g", &[4, 2, 1]), ("ab", &[7])] {
-            keys.add(found.bytes().map(|key| (Bytes::copy_from_slice(&[key]), 0)).collect());
-            assert_eq!(keys.runs.iter().map(|run| run.len()).collect::<Vec<_>>(), lengths, "{found}");
-        }
-        assert_eq!(keys.size_bytes(), 7 * 65);
+    fn there_is_no_room_far_behind_the_first_key() {
+        let (mut keys, last) = (Keys::default(), 5 + Offset::from(u32::MAX));
+        assert!(keys.has_room(Offset::MAX, 0));
+        keys.note(b"a", 5).expect("it is the first");
+        assert!(keys.has_room(last, 100) && !keys.has_room(last + 1, 100));
+        assert_eq!([4, last + 1, last].map(|offset| keys.note(b"a", offset)), [None, None, Some(())]);
+        keys.sort_in(100);
+        assert_eq!(keys.newest(b"a"), Some(last));
     }
 }

@@ -65,7 +65,7 @@ impl World {
         h.topic.delete_retention_ms = below(200);
         h.config.read_chunk_bytes = u32::try_from(100 + below(900)).expect("small");
         h.config.cleaner_io_buffer_bytes = u32::try_from(70 + below(900)).expect("small");
-        h.config.cleaner_dedupe_buffer_bytes = below(1200).cast_unsigned();
+        h.config.cleaner_dedupe_buffer_bytes = below(400).cast_unsigned();
         let log = h.create();
         let (entries, sent) = (SortedMap::new(), SortedMap::new());
         Self { h, log, rng, entries, sent, opening: Opening::default(), compacted: 0, removed_bytes: 0 }
