@@ -196,6 +196,13 @@ static BROKER_KEYS: &[Key<Config>] = &[
         "Where health, metrics and the console are served over HTTP, as HOST:PORT; empty for nowhere."
     ),
     row!(
+        "klamm.logs.opened.at.once",
+        Int,
+        Check::Range { min: 1, max: i32::MAX as i64 },
+        number!(logs_opened_at_once: u32),
+        "How many logs of new partitions a broker that serves opens at a time."
+    ),
+    row!(
         "klamm.read.chunk.bytes",
         Int,
         Check::Range { min: 4096, max: i32::MAX as i64 },

@@ -229,6 +229,8 @@ pub struct Config {
     pub tail_memory_bytes: u64,
     /// `klamm.read.chunk.bytes`: how much recovery and cold fetches read at a time.
     pub read_chunk_bytes: u32,
+    /// `klamm.logs.opened.at.once`: how many logs of new partitions a broker that serves opens at a time.
+    pub logs_opened_at_once: u32,
     /// Defaults of topic configs, with the broker's own settings applied.
     pub topic: TopicConfig,
     /// `num.partitions`.
@@ -484,6 +486,7 @@ impl Default for Config {
             flush_policy: FlushPolicy::Synced,
             tail_memory_bytes: 16 << 20,
             read_chunk_bytes: 1 << 20,
+            logs_opened_at_once: 64,
             topic: TopicConfig::default(),
             num_partitions: 1,
             default_replication_factor: 1,

@@ -34,6 +34,8 @@ pub(crate) enum Task {
     TellOfTopic(Uuid),
     /// Somebody has changed the stores of this broker's listeners, or named them again.
     ExchangeStores,
+    /// It is the turn of logs that wait to be opened.
+    OpenQueued,
 }
 
 /// Who collects questions for other nodes, to send as few requests as possible.

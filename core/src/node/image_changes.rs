@@ -164,7 +164,7 @@ impl Node {
         if self.offline.replicas.contains_key(&id) {
             self.compare_directory(id);
         } else if !self.partitions.contains_key(&id) {
-            self.open_log(now, fx, name, id);
+            self.open_in_turn(now, fx, name, id);
         }
     }
 
@@ -276,7 +276,7 @@ impl Node {
         }
     }
 
-    /// A partition that waits for its name was taken back before it had one: no log of it is made.
+    /// A partition that waits for its name or its turn was taken back: no log of it is made.
     fn forgo(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         self.offline.replicas.remove(&id);
         self.forsake_move(now, fx, id);
@@ -290,9 +290,9 @@ impl Node {
     fn on_topic_removed(&mut self, now: Now, fx: &mut Effects, topic_id: Uuid, name: Option<Str>) {
         let first = TopicIdPartition { topic_id, partition: 0 };
         let last = TopicIdPartition { topic_id, partition: i32::MAX };
-        let unnamed = self.opening.range(first..=last).filter(|id| !self.partitions.contains_key(id));
-        let unnamed: Vec<_> = unnamed.copied().collect();
-        for id in &unnamed {
+        let unbegun = self.opening.range(first..=last).filter(|id| !self.partitions.contains_key(id));
+        let unbegun: Vec<_> = unbegun.copied().collect();
+        for id in &unbegun {
             self.opening.remove(id);
         }
         self.offline.replicas.retain(|id, _| id.topic_id != topic_id);
@@ -304,7 +304,7 @@ impl Node {
         }
         self.forsake_moves(now, fx, topic_id);
         // Who has created it need not wait for logs that are not made any more.
-        for id in unnamed {
+        for id in unbegun {
             self.release_held(fx, id);
         }
         self.forget_offsets(now, fx, DeletedTopic { id: topic_id, name: name.clone() });

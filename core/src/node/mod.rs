@@ -25,6 +25,7 @@ mod lost_records;
 mod metadata;
 mod moves;
 mod opening;
+mod opening_queue;
 mod partition_deletion;
 mod peers;
 mod producer_ids;
@@ -158,6 +159,8 @@ pub struct Node {
     pub(crate) unnamed: Vec<(TopicPartition, TopicIdPartition)>,
     /// Logs that are being opened or created.
     pub(crate) opening: SortedSet<TopicIdPartition>,
+    /// Those of them that wait for their turn.
+    pub(crate) opening_queue: opening_queue::OpeningQueue,
     /// Answers about new partitions, held until these are open.
     pub(crate) held: Vec<(SortedSet<TopicIdPartition>, Ticket, Response)>,
     pub(crate) metadata: Metadata,
@@ -244,6 +247,7 @@ impl Node {
             moves: moves::Moves::default(),
             deleting: SortedMap::new(),
             unnamed: Vec::new(),
+            opening_queue: opening_queue::OpeningQueue::default(),
             opening: SortedSet::new(),
             held: Vec::new(),
             fetchers: SortedMap::new(),

@@ -95,6 +95,7 @@ impl Node {
     /// never in one that could fail without the controller knowing what is gone with it.
     pub(crate) fn on_opened(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         assert!(self.opening.contains(&id), "{id:?} was opened without being asked for");
+        self.end_turn(id);
         if self.phase == Phase::Stopping {
             self.opening.remove(&id);
             return self.close_log(now, fx, id);
@@ -125,6 +126,7 @@ impl Node {
 
     /// A partition is open, or never will be: answers the creations that have waited for no other.
     pub(crate) fn release_held(&mut self, fx: &mut Effects, id: TopicIdPartition) {
+        self.end_turn(id);
         for (waiting, ..) in &mut self.held {
             waiting.remove(&id);
         }

@@ -60,6 +60,7 @@ impl Node {
                 self.release_shares(now, fx, &member);
             }
             Task::CreateTopics(topics) => self.create_topics(now, fx, topics),
+            Task::OpenQueued => self.open_queued(now, fx),
             Task::HurryLifecycle => self.hurry_lifecycle(now, fx),
             Task::LoseDirectory(dir) => self.lose_directory(now, fx, dir),
             Task::TellOfTopic(id) => self.observe_creation(fx, id),

@@ -249,6 +249,7 @@ impl Node {
             return self.halt(fx, Reason::Shutdown);
         }
         self.unnamed.clear();
+        self.opening_queue = super::opening_queue::OpeningQueue::default();
         self.opening.retain(|id| self.partitions.contains_key(id));
         // Those that are being opened, or whose end is being cut, are closed when that is done.
         for partition in self.partitions.values_mut().filter(|partition| partition.log.is_open()) {

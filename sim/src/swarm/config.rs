@@ -47,6 +47,7 @@ pub(super) fn draw(random: &mut Stream) -> Config {
         metadata_snapshot_bytes: random.scaled(1 << 9, 1 << 14),
         metadata_snapshot_interval_ms: long(random.scaled(500, 60_000)),
         connections_max_idle_ms: long(random.scaled(2_000, 600_000)),
+        logs_opened_at_once: u32::try_from(random.scaled(1, 64)).expect("small"),
         ..Config::default()
     }
 }
