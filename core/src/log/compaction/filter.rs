@@ -280,7 +280,7 @@ pub(super) mod tests {
 
     use klamm_wire::batch::{BatchBuilder, ControlRecord};
 
-    use super::super::keys::ENTRY_BYTES;
+    use super::super::run::ENTRY_BYTES;
     use super::*;
 
     /// A record for each letter, which is its key: a capital deletes it, and a dot has none.

@@ -3,7 +3,7 @@
 //! A key is known by 128 bits of its SHA-256, and takes [`ENTRY_BYTES`] however long it is. Kafka does the same with MD5, for which people
 //! can make two keys with one hash.
 //!
-//! A job must not change what the node has given it, so nothing here is changed in place. The entries lie in sorted runs that the node and
+//! A job must not change what the node has given it, so nothing here is changed in place. The entries lie in sorted [`Run`]s that the node and
 //! its job share. What a chunk of the log adds is a new run, which is merged with those that are not much longer. The runs are divided into
 //! shards by hash, and a job merges only so many shards: both the old and the merged runs are in memory until it ends.
 
@@ -12,28 +12,16 @@ use alloc::vec::Vec;
 
 use sha2::{Digest as _, Sha256};
 
+use super::run::{ENTRY_BYTES, Entry, Run};
 use crate::types::Offset;
 
-/// What a key takes of memory.
-pub(super) const ENTRY_BYTES: u64 = size_of::<Entry>() as u64;
 const SHARDS: usize = 64;
-/// A run is at least so many times as long as the next one. At most a seventh more entries than keys follow from it.
-const RUN_RATIO: usize = 8;
+/// A run is at least so many times as long as the next one. At most a fifteenth more entries than keys follow from it.
+const RUN_RATIO: usize = 16;
 /// One part in so many of the memory is kept for merging.
 const MERGING_SHARE: u64 = 16;
 /// So many entries may be merged by a job, however little memory there is.
 const MERGED_MIN: u64 = 4096;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[repr(C, packed(4))]
-struct Entry {
-    hash: u128,
-    /// Behind [`Keys::base`].
-    offset: u32,
-}
-
-/// In the order of their hashes, each once.
-type Run = Arc<Vec<Entry>>;
 
 /// The keys, found in the order of their offsets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -43,7 +31,7 @@ pub(super) struct Keys {
     /// What is not in a run yet.
     noted: Vec<Entry>,
     /// The runs of each shard, newest last. Empty until there is a key.
-    shards: Vec<Vec<Run>>,
+    shards: Vec<Vec<Arc<Run>>>,
     /// How many entries all runs have.
     len: usize,
     /// The shard that the next job merges first.
@@ -54,7 +42,7 @@ impl Keys {
     /// The newest offset of a key, of those that are [sorted in](Self::sort_in); `None` if it was not met.
     pub(super) fn newest(&self, key: &[u8]) -> Option<Offset> {
         let (base, hash) = (self.base?, hash_of(key));
-        let entry = self.shards.get(shard_of(hash))?.iter().rev().find_map(|run| find(run, hash))?;
+        let entry = self.shards.get(shard_of(hash))?.iter().rev().find_map(|run| run.find(hash))?;
         Some(base + Offset::from(entry.offset))
     }
 
@@ -88,7 +76,7 @@ impl Keys {
         noted.dedup_by_key(|entry| entry.hash);
         self.len += noted.len();
         for run in noted.chunk_by(|one, other| shard_of(one.hash) == shard_of(other.hash)) {
-            self.shards[shard_of(run[0].hash)].push(Arc::new(run.to_vec()));
+            self.shards[shard_of(run[0].hash)].push(Arc::new(Run::new(run.to_vec())));
         }
         let mut allowed = (limit / MERGING_SHARE / ENTRY_BYTES).max(MERGED_MIN);
         for _ in 0..SHARDS {
@@ -107,7 +95,7 @@ impl Keys {
         // Not only the last two: a shard that had to wait has got several.
         while let Some(place) = runs.windows(2).rposition(|pair| pair[0].len() < pair[1].len() * RUN_RATIO) {
             let newer = runs.remove(place + 1);
-            let merged = merge(&runs[place], &newer);
+            let merged = runs[place].merged(&newer);
             self.len -= runs[place].len() + newer.len() - merged.len();
             made = made.max(merged.len());
             runs[place] = Arc::new(merged);
@@ -123,41 +111,6 @@ fn hash_of(key: &[u8]) -> u128 {
 /// By the lowest bits, so that the highest are spread evenly within each shard.
 fn shard_of(hash: u128) -> usize {
     hash as usize % SHARDS
-}
-
-/// The entry of a hash. Hashes are spread evenly, so its value says about where it is: a few looks into memory instead of twenty.
-fn find(run: &[Entry], hash: u128) -> Option<Entry> {
-    let last = run.len().checked_sub(1)?;
-    let expected = |hash: u128| (((hash >> 64) * run.len() as u128) >> 64) as usize;
-    let mut place = expected(hash);
-    for _ in 0..2 {
-        place = (place + expected(hash)).saturating_sub(expected(run[place].hash)).min(last);
-    }
-    let mut reach = 2;
-    loop {
-        let (from, to) = (place.saturating_sub(reach), last.min(place + reach));
-        if (from == 0 || { run[from].hash } <= hash) && (to == last || { run[to].hash } >= hash) {
-            let near = &run[from..=to];
-            return near.binary_search_by_key(&hash, |entry| entry.hash).ok().map(|found| near[found]);
-        }
-        reach *= 4;
-    }
-}
-
-/// Both runs in one; where they share a key, the newer one knows better.
-fn merge(older: &[Entry], newer: &[Entry]) -> Vec<Entry> {
-    let mut merged = Vec::with_capacity(older.len() + newer.len());
-    let mut rest = older;
-    for entry in newer {
-        let hash = entry.hash;
-        let (before, behind) = rest.split_at(rest.iter().take_while(|it| { it.hash } < hash).count());
-        merged.extend_from_slice(before);
-        merged.push(*entry);
-        rest = &behind[usize::from(behind.first().is_some_and(|same| { same.hash } == hash))..];
-    }
-    merged.extend_from_slice(rest);
-    merged.shrink_to_fit();
-    merged
 }
 
 #[cfg(test)]
@@ -203,25 +156,13 @@ mod tests {
                 .for_each(|at: Offset| keys.note(&(at % count).to_be_bytes(), at).expect("near"));
             keys.sort_in(limit);
             let runs = [&of_node, &keys].into_iter().flat_map(|keys| keys.shards.iter().flatten());
-            let runs: SortedSet<_> = runs.map(|run| (Arc::as_ptr(run), run.capacity() as u64)).collect();
+            let runs: SortedSet<_> = runs.map(|run| (Arc::as_ptr(run), run.len() as u64)).collect();
             assert!(
                 runs.iter().map(|(_, entries)| entries * ENTRY_BYTES).sum::<u64>() <= limit,
                 "at {first}"
             );
         }
         assert_eq!(keys.newest(&7_i64.to_be_bytes()), Some(count + 7));
-    }
-
-    /// Goal: a search does not rely on hashes being spread evenly, since producers choose the keys.
-    #[test]
-    fn hashes_that_lie_close_together_are_found() {
-        for first in [0, 1 << 127, u128::MAX - 2_000] {
-            let run: Vec<_> =
-                (0..1_000).map(|offset| Entry { hash: first + 2 * u128::from(offset), offset }).collect();
-            for entry in &run {
-                assert_eq!((find(&run, entry.hash), find(&run, entry.hash + 1)), (Some(*entry), None));
-            }
-        }
     }
 
     /// Goal: offsets that an entry cannot hold are left to the next pass.

@@ -33,6 +33,7 @@ mod missing;
 mod pass_tests;
 mod reading;
 mod replace;
+mod run;
 #[cfg(test)]
 mod tests;
 mod writing;
