@@ -46,8 +46,7 @@ impl From<io::Error> for ReadError {
 
 /// Reads events of either notation, which it finds out from the first one. They may stand one per line, spread over
 /// lines, or in one list around all.
-pub struct Reader<R> {
-    source: R,
+pub struct Reader<R: ?Sized> {
     buffer: Vec<u8>,
     /// The unread bytes are `buffer[start..end]`.
     start: usize,
@@ -59,6 +58,7 @@ pub struct Reader<R> {
     syntax: Option<Syntax>,
     /// In how many lists around everything we are.
     lists: u32,
+    source: R,
 }
 
 impl<R: Read> Reader<R> {
@@ -78,6 +78,13 @@ impl<R: Read> Reader<R> {
     /// # Errors
     /// The source fails, or what it says is not a history: line, column, and what is wrong there.
     pub fn read(&mut self, op: &mut Op) -> Result<bool, ReadError> {
+        Reader::<dyn Read>::read_next(self, op)
+    }
+}
+
+/// Not generic, so that it is compiled and optimised here and not where it is called.
+impl Reader<dyn Read + '_> {
+    fn read_next(&mut self, op: &mut Op) -> Result<bool, ReadError> {
         loop {
             let bytes = &self.buffer[self.start..self.end];
             let mut syntax = self.syntax;

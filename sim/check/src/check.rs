@@ -74,6 +74,11 @@ pub struct Outcome {
 
 /// Tries every order of steps. `progress` is told how far the search is, some times a second.
 pub fn check(subject: &Subject, settings: Settings, mut progress: impl FnMut(Progress)) -> Outcome {
+    search(subject, settings, &mut progress)
+}
+
+/// Not generic, so that the search is compiled and optimised here and not where it is called.
+fn search(subject: &Subject, settings: Settings, progress: &mut dyn FnMut(Progress)) -> Outcome {
     let mut builder = (subject.model)(settings.flaw)
         .checker()
         .threads(settings.threads)
