@@ -536,3 +536,29 @@ fn records_are_deleted_in_every_directory() {
         assert_eq!(read(&mut again, topic), Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     }
 }
+
+/// Goal: a gap in the metadata log is never taken for compaction, also where the log was there before the first registration and
+/// is listed among Kafka's. Method: the offset of the last batch, which lies outside its CRC, is raised.
+#[test]
+fn a_gap_in_the_metadata_log_is_damage() {
+    let mut broker = Broker::new(config(1));
+    create(&mut broker, "a", 1);
+    let mut disk = broker.disk;
+    disk.files.insert(Path::new(0, "klamm.logs-from-kafka"), b"__cluster_metadata-0\n".to_vec());
+    let segment = Path::new(0, "__cluster_metadata-0/00000000000000000000.log");
+    let bytes = disk.files.get_mut(&segment).expect("the first segment");
+    let last = Batches::new(bytes.clone().into()).map_while(Result::ok).last().expect("a batch").header();
+    let place = bytes.len() - last.size();
+    bytes[place..place + 8].copy_from_slice(&(last.base_offset + 5).to_be_bytes());
+
+    let again = Broker::on(config(1), disk);
+    let is_whole = |event: &Event| match event {
+        Event::LogLoaded { partition, log_end_offset, .. } => {
+            &*partition.topic == "__cluster_metadata" && *log_end_offset > last.base_offset
+        }
+        _ => false,
+    };
+    assert!(!again.events.iter().any(is_whole), "{:?}", again.events);
+    let is_cut = again.events.iter().any(|event| matches!(event, Event::TornTail { .. }));
+    assert!(is_cut || matches!(again.halted, Some(Reason::Refused(_))), "{:?}", again.events);
+}

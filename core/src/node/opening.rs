@@ -71,7 +71,8 @@ impl Node {
             is_copy: false,
             // That of the metadata log stands in none of its records.
             leader_epoch: self.env.image.partition(id).map(|state| state.leader_epoch),
-            is_from_kafka: directory.from_kafka.contains(&name),
+            // The metadata log is never compacted, and may be there before a first registration without being Kafka's.
+            is_from_kafka: id != METADATA_PARTITION && directory.from_kafka.contains(&name),
         };
         // A lower bound: what was committed stays so.
         let high_watermark = directory.high_watermarks.get(&name).copied().unwrap_or(0);
