@@ -282,7 +282,7 @@ impl Node {
         self.forsake_move(now, fx, id);
         if self.opening.remove(&id) {
             self.unnamed.retain(|(_, waiting)| *waiting != id);
-            self.release_held(fx, id);
+            self.end_opening(fx, id);
         }
     }
 
@@ -292,8 +292,10 @@ impl Node {
         let last = TopicIdPartition { topic_id, partition: i32::MAX };
         let unbegun = self.opening.range(first..=last).filter(|id| !self.partitions.contains_key(id));
         let unbegun: Vec<_> = unbegun.copied().collect();
-        for id in &unbegun {
-            self.opening.remove(id);
+        // Who has created it need not wait for logs that are not made any more.
+        for id in unbegun {
+            self.opening.remove(&id);
+            self.end_opening(fx, id);
         }
         self.offline.replicas.retain(|id, _| id.topic_id != topic_id);
         let ids: Vec<_> = self.partitions.range(first..=last).map(|(id, _)| *id).collect();
@@ -303,10 +305,6 @@ impl Node {
             self.remove_partition(now, fx, id);
         }
         self.forsake_moves(now, fx, topic_id);
-        // Who has created it need not wait for logs that are not made any more.
-        for id in unbegun {
-            self.release_held(fx, id);
-        }
         self.forget_offsets(now, fx, DeletedTopic { id: topic_id, name: name.clone() });
         if let Some(name) = &name {
             self.departed.remove(name);
@@ -350,7 +348,7 @@ impl Node {
         self.unload_shard(now, fx, id);
         self.opening.remove(&id);
         self.assignments.forget_loss(id);
-        self.release_held(fx, id);
+        self.end_opening(fx, id);
         self.directories[usize::from(partition.dir)].held -= 1;
         self.forsake_move(now, fx, id);
         if self.env.image.topic_by_id(id.topic_id).is_some() {

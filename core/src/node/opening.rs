@@ -89,7 +89,7 @@ impl Node {
     fn leave_offline(&mut self, fx: &mut Effects, id: TopicIdPartition) {
         self.opening.remove(&id);
         self.offline.replicas.insert(id, None);
-        self.release_held(fx, id);
+        self.end_opening(fx, id);
     }
 
     /// A log can be read and written. It is used once the controller knows which directory it lies in: what counts is
@@ -120,13 +120,13 @@ impl Node {
         self.opening.remove(&id);
         self.partitions.get_mut(&id).expect("it is open").be_placed();
         self.apply_partition_state(now, fx, id);
-        self.release_held(fx, id);
+        self.end_opening(fx, id);
         self.maybe_ask_in(now, fx);
         self.on_used(now, fx, id);
     }
 
-    /// A partition is open, or never will be: answers the creations that have waited for no other.
-    pub(crate) fn release_held(&mut self, fx: &mut Effects, id: TopicIdPartition) {
+    /// A partition is open, or never will be: the next one has its turn, and creations are answered that have waited for no other.
+    pub(crate) fn end_opening(&mut self, fx: &mut Effects, id: TopicIdPartition) {
         self.end_turn(id);
         for (waiting, ..) in &mut self.held {
             waiting.remove(&id);
