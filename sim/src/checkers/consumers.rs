@@ -24,6 +24,8 @@ pub struct ConsumerFacts {
     told: SortedMap<PartitionId, (Membership, Time)>,
     /// Who believes that a partition is its own.
     holders: SortedMap<PartitionId, Holder>,
+    /// What was asked before may be answered by an earlier group of the name.
+    begun: Time,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +42,8 @@ struct Holder {
 impl ConsumerFacts {
     /// What was told so far to others than this member may be about an earlier group of the name, and so may what this one was
     /// told of partitions that it has not got now. Who believes to own something still does.
-    pub(crate) fn begin_anew(&mut self, member: Option<&Str>) {
+    pub(crate) fn begin_anew(&mut self, now: Time, member: Option<&Str>) {
+        self.begun = now;
         let holders = &self.holders;
         let is_held = |partition: &PartitionId| {
             holders.get(partition).is_some_and(|holder| Some(&holder.identity) == member)
@@ -102,14 +105,15 @@ pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: 
     };
     let goes_back = given.joined && given.sent > facts.newest.1 && epoch < facts.newest.0;
     if !keeps && (goes_back || given.partitions.iter().any(is_owned)) {
-        *facts = ConsumerFacts::default();
+        *facts = ConsumerFacts { begun: given.sent, ..ConsumerFacts::default() };
     }
+    let is_of_earlier = given.sent < facts.begun;
     let mut found = Vec::new();
     if goes_back && keeps {
         let newest = facts.newest.0;
         found.push((None, format!("{identity} joined in epoch {epoch}, long after epoch {newest}")));
     }
-    if epoch > facts.newest.0 {
+    if epoch > facts.newest.0 && !is_of_earlier {
         facts.newest = (epoch, now);
     }
     facts.holders.retain(|partition, holder| {
@@ -123,7 +127,7 @@ pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: 
         holder.gives_up || given.partitions.contains(partition)
     });
     for partition in given.partitions {
-        if !given.is_of_lost {
+        if !given.is_of_lost && !is_of_earlier {
             let before = facts.owners.insert((epoch, *partition), identity.clone());
             if let Some(other) = before.filter(|other| other != identity) {
                 let sentence = format!("epoch {epoch} gives it to {other} and to {identity}");

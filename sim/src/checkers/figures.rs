@@ -79,7 +79,9 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
             let sentence = format!("{} of {} replicas are told to be in sync", led.in_sync, led.replicas);
             return fail(name, format!("{sentence}, and {:?} of {:?} are", state.isr, state.replicas));
         }
-        if figures.high_watermark < found.end || figures.log_start_offset < found.start {
+        // Another leader may have been read: each replica applies retention by itself.
+        let held_from = world.replicas.log_named(*node, name).map_or(found.start, |log| log.start);
+        if figures.high_watermark < found.end || figures.log_start_offset < found.start.min(held_from) {
             let (start, end) = (figures.log_start_offset, figures.high_watermark);
             let sentence = format!("[{start}, {end}) is told to be readable");
             return fail(name, format!("{sentence}, and [{}, {}) was read", found.start, found.end));

@@ -16,11 +16,14 @@ pub struct GroupFacts {
     owners: SortedMap<(i32, PartitionId), Str>,
     /// The member id that an instance was given its assignment under, in the newest generation.
     ids: SortedMap<Str, (i32, Str)>,
+    /// What was asked before may be answered by an earlier group of the name.
+    begun: Time,
 }
 
 impl GroupFacts {
     /// What was told so far to others than this member may be about an earlier group of the name.
-    pub(crate) fn begin_anew(&mut self, member: Option<&Str>) {
+    pub(crate) fn begin_anew(&mut self, now: Time, member: Option<&Str>) {
+        self.begun = now;
         self.owners.retain(|_, owner| Some(&*owner) == member);
         self.ids.retain(|instance, _| Some(instance) == member);
         self.newest = self.ids.values().map(|(generation, _)| *generation).max().unwrap_or_default();
@@ -64,17 +67,25 @@ pub(crate) fn is_newest(ledger: &Ledger, member: &Membership) -> bool {
     ledger.groups.get(&member.group).is_none_or(|facts| facts.newest <= member.generation)
 }
 
-/// A member was given its assignment.
-pub(crate) fn assigned(ledger: &mut Ledger, now: Time, member: &Membership, partitions: &[PartitionId]) {
+/// A member was given its assignment, for which it has asked at `sent`.
+pub(crate) fn assigned(
+    ledger: &mut Ledger,
+    (sent, now): (Time, Time),
+    member: &Membership,
+    partitions: &[PartitionId],
+) {
     let generation = member.generation;
     // Without a commit nothing keeps a group that has become empty, and the next one begins to count anew.
     let keeps = ledger.keeps_group(&member.group);
     let facts = ledger.groups.entry(member.group.clone()).or_default();
+    if sent < facts.begun {
+        return;
+    }
     let is_owned = |partition: &PartitionId| {
         facts.owners.get(&(generation, *partition)).is_some_and(|owner| owner != member.identity())
     };
     if !keeps && (generation < facts.newest || partitions.iter().any(is_owned)) {
-        *facts = GroupFacts::default();
+        *facts = GroupFacts { begun: sent, ..GroupFacts::default() };
     }
     facts.newest = facts.newest.max(member.generation);
     facts.ids.insert(member.identity().clone(), (generation, member.member_id.clone()));

@@ -27,8 +27,8 @@ struct Holder {
     given_at: Time,
     /// It is its own until then, by whatever clock.
     certain_until: Time,
-    /// The ledger's moment when the record was given.
-    moment: u32,
+    /// When it was asked for. It may be taken then, and be sent when the leader has begun another epoch.
+    asked_at: Time,
 }
 
 /// Another member was given what this one held. That is wrong if the line stands: a leader gives to others what a member
@@ -89,8 +89,7 @@ pub(crate) fn given(
     let limit = ledger.share_deliveries_max;
     let is_binding = stands(ledger, partition, stamp);
     let mut found = Vec::new();
-    let moment = stamp.moment;
-    let led_since = ledger.led_since(partition);
+    let led_since = ledger.partitions[partition].led_since;
     let facts = ledger.shares.entry((group.clone(), partition)).or_default();
     for offset in given.first..=given.last {
         let times = facts.given.entry(offset).or_default();
@@ -115,9 +114,9 @@ pub(crate) fn given(
             continue;
         }
         let (line, certain_until) = (line.clone(), given.certain_until);
-        let holder = Holder { line, given_at: stamp.at, certain_until, moment };
+        let holder = Holder { line, given_at: stamp.at, certain_until, asked_at: given.sent };
         let Some(before) = facts.holders.insert(offset, holder.clone()) else { continue };
-        let is_same_leader = before.line.node == holder.line.node && led_since <= before.moment;
+        let is_same_leader = before.line.node == holder.line.node && led_since < before.asked_at;
         if before.line.member != holder.line.member && now < before.certain_until && is_same_leader {
             let sentence = format!("{} and {} hold it at once", before.line.member, holder.line.member);
             facts.suspicions.push(Suspicion { line: before.line, since: now, sentence });

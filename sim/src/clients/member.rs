@@ -20,8 +20,9 @@ use crate::random::Stream;
 #[derive(Clone, Debug)]
 enum Purpose {
     Join,
-    Sync,
-    Heartbeat,
+    /// This and a heartbeat with the time at which they were sent: an answer may leave long after it was decided.
+    Sync(Time),
+    Heartbeat(Time),
     Commit {
         partition: PartitionId,
         offset: i64,
@@ -118,13 +119,13 @@ impl Member {
                 (5, classic::join(&self.me, session_ms, rebalance_ms).into(), Purpose::Join)
             }
             Step::Sync(assignments) => {
-                (3, classic::sync(&self.me, assignments.clone()).into(), Purpose::Sync)
+                (3, classic::sync(&self.me, assignments.clone()).into(), Purpose::Sync(now))
             }
             Step::Read => self.read(ledger),
             Step::Leave => (3, classic::leave(&self.me).into(), Purpose::Leave),
             Step::Work if beats => {
                 self.heartbeat_at = self.next_heartbeat(now);
-                (3, classic::heartbeat(&self.me).into(), Purpose::Heartbeat)
+                (3, classic::heartbeat(&self.me).into(), Purpose::Heartbeat(now))
             }
             Step::Work => match self.work(now, ledger) {
                 Some(work) => work,
@@ -208,15 +209,16 @@ impl Member {
                 ErrorCode::MEMBER_ID_REQUIRED => self.me.member_id = answer.member_id,
                 error => self.on_refused(now, error),
             },
-            (Purpose::Sync, Response::SyncGroup(answer)) => match answer.error_code {
-                ErrorCode::NONE => self.on_assigned(now, &answer.assignment, stamp, ledger),
+            (Purpose::Sync(sent), Response::SyncGroup(answer)) => match answer.error_code {
+                ErrorCode::NONE => self.on_assigned((sent, now), &answer.assignment, stamp, ledger),
                 error => self.on_refused(now, error),
             },
-            (Purpose::Heartbeat, Response::Heartbeat(answer)) => {
+            (Purpose::Heartbeat(sent), Response::Heartbeat(answer)) => {
                 if answer.error_code.is_error() {
                     self.on_refused(now, answer.error_code);
-                } else if stamp.standing == Standing::Leads {
-                    ledger.is_occupied(&self.me.group, stamp.at);
+                } else if stamp.standing == Standing::Leads && !stamp.is_loading {
+                    // A coordinator that loads takes every heartbeat.
+                    ledger.is_occupied(&self.me.group, sent);
                 }
             }
             (Purpose::Commit { partition, offset, known }, Response::OffsetCommit(answer)) => {
@@ -245,10 +247,16 @@ impl Member {
         }
     }
 
-    fn on_assigned(&mut self, now: Time, assignment: &[u8], stamp: &Stamp, ledger: &mut Ledger) {
+    fn on_assigned(
+        &mut self,
+        (sent, now): (Time, Time),
+        assignment: &[u8],
+        stamp: &Stamp,
+        ledger: &mut Ledger,
+    ) {
         self.owned = classic::assigned(assignment);
         if offsets::stands(&self.me.group, stamp, ledger) {
-            groups::assigned(ledger, now, &self.me, &self.owned);
+            groups::assigned(ledger, (sent, now), &self.me, &self.owned);
         }
         ledger.coverage.hit(Point::PartitionsAssigned);
         self.step = Step::Read;
@@ -314,9 +322,9 @@ impl Member {
                     let Membership { group, generation, .. } = &self.me;
                     offsets::give_up(group, *generation, (*partition, *offset), node, ledger);
                 }
-                Purpose::Sync => self.step = Step::Join,
+                Purpose::Sync(_) => self.step = Step::Join,
                 Purpose::Leave => self.begin_anew(),
-                Purpose::Join | Purpose::Heartbeat | Purpose::Fetch(_) => {}
+                Purpose::Join | Purpose::Heartbeat(_) | Purpose::Fetch(_) => {}
             }
             self.next_at = self.next_at.max(now);
         }

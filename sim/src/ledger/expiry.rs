@@ -16,25 +16,37 @@ pub struct Expiry {
     pub(crate) offsets_ms: Option<u64>,
     /// When a classic group was known last to have a member.
     occupied: SortedMap<Str, Time>,
+    /// When a classic group was found last to have a member after so long that it may have been empty for the whole retention.
+    returned: SortedMap<Str, Time>,
     /// The present.
     pub(crate) now: Time,
+}
+
+impl Expiry {
+    /// Clocks are right, and not exact.
+    fn least_offsets_ms(&self) -> Option<u64> {
+        self.offsets_ms.map(|retention_ms| retention_ms - retention_ms / 100)
+    }
 }
 
 impl Ledger {
     /// A classic group had a member at that time.
     pub(crate) fn is_occupied(&mut self, group: &Str, at: Time) {
-        if self.expiry.offsets_ms.is_some() {
-            let known = self.expiry.occupied.entry(group.clone()).or_default();
-            *known = at.max(*known);
+        let Some(retention_ms) = self.expiry.least_offsets_ms() else { return };
+        let known = self.expiry.occupied.entry(group.clone()).or_default();
+        if known.after_ms(retention_ms) <= self.expiry.now {
+            self.expiry.returned.insert(group.clone(), self.expiry.now);
         }
+        *known = at.max(*known);
     }
 
     /// Whether the offset that a group has committed last may have expired by now.
     pub(crate) fn may_have_expired(&self, group: &Str, partition: PartitionId) -> bool {
-        let Some(retention_ms) = self.expiry.offsets_ms else { return false };
+        let Some(retention_ms) = self.expiry.least_offsets_ms() else { return false };
         let committed = self.commits.get(&(group.clone(), partition)).map_or(Time::default(), |it| it.since);
         let occupied = self.expiry.occupied.get(group).copied().unwrap_or_default();
-        // Clocks are right, and not exact.
-        committed.max(occupied).after_ms(retention_ms - retention_ms / 100) <= self.expiry.now
+        let returned = self.expiry.returned.get(group).copied().unwrap_or_default();
+        committed.max(occupied).after_ms(retention_ms) <= self.expiry.now
+            || committed.after_ms(retention_ms) <= returned
     }
 }

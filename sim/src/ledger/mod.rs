@@ -120,8 +120,9 @@ pub struct PartitionFacts {
     timeline: Timeline,
     /// Who has begun to lead it, in order.
     elections: Vec<promises::Past>,
-    /// The moment at which its leader has come to use its log in another directory.
-    carried: u32,
+    /// When its newest leader was elected, or began again with its log in another directory. What it remembers of consumers is not
+    /// older.
+    pub(crate) led_since: Time,
 }
 
 impl PartitionFacts {
@@ -316,7 +317,7 @@ impl Ledger {
             told_leaders: SortedMap::new(),
             timeline: Timeline::default(),
             elections: Vec::new(),
-            carried: 0,
+            led_since: Time::default(),
         });
         self.partitions.len() - 1
     }
@@ -360,10 +361,10 @@ impl Ledger {
         if offset >= 0 && !self.keeps_group(group) {
             // It may have been empty before, and have begun to count anew: only of the one who commits is it known that he is in it.
             if let Some(facts) = self.groups.get_mut(group) {
-                facts.begin_anew(by);
+                facts.begin_anew(self.expiry.now, by);
             }
             if let Some(facts) = self.consumers.get_mut(group) {
-                facts.begin_anew(by);
+                facts.begin_anew(self.expiry.now, by);
             }
         }
         let facts = self.commits.entry((group.clone(), partition)).or_default();

@@ -122,17 +122,9 @@ impl Ledger {
         self.partitions[partition].elections.last().map_or(0, |past| past.begun)
     }
 
-    /// The moment at which the newest leader of a partition was elected, or began again with its log elsewhere. What it remembers of
-    /// consumers is not older.
-    pub(crate) fn led_since(&self, partition: PartitionId) -> u32 {
-        let facts = &self.partitions[partition];
-        facts.elections.last().map_or(0, |past| past.moment).max(facts.carried)
-    }
-
     /// The leader of a partition uses its log in another directory from now on.
-    pub(crate) fn carried(&mut self, partition: PartitionId) {
-        self.moment += 1;
-        self.partitions[partition].carried = self.moment;
+    pub(crate) fn carried(&mut self, now: Time, partition: PartitionId) {
+        self.partitions[partition].led_since = now;
     }
 
     /// A client was told that a record is written at `offset`; `acks` and `epoch` as far as they are known.
@@ -252,6 +244,7 @@ impl Ledger {
         self.moment += 1;
         let Election { node, epoch, timeline, begun, lost, own_lost } = election;
         let facts = &mut self.partitions[partition];
+        facts.led_since = now;
         let parted = facts.timeline.parts_from(&timeline);
         let from = parted.min(timeline.end);
         // Who leads by an unclean election goes on with its own history from where that parts from the other, and may

@@ -13,7 +13,7 @@ use klamm_core::types::{LeaderEpoch, Offset, TopicPartition};
 use super::log::{Cause, Entry, ReplicaLog};
 use super::timeline::Timeline;
 use super::voters::{Electorate, Note, differ_by_one, is_same_quorum, majority};
-use crate::ledger::PartitionId;
+use crate::ledger::{Excuse, PartitionId};
 use crate::network::{NodeId, Standing};
 
 /// How far the replicas of a partition are to be trusted.
@@ -207,14 +207,20 @@ impl Truth {
         self.fallen.values().filter(|end| **end > offset).count()
     }
 
-    /// Whether the leader before may take for committed what only those had who have lost it with their power, and not know that
-    /// the last known leader was elected instead: under `written` that is as good as an unclean election.
-    pub(crate) fn hides_losses(&self, epoch: LeaderEpoch, node: NodeId) -> bool {
-        let is_led_elsewhere = self.logs().any(|(other, log)| other != node && log.leads.is_some());
-        self.terms.policy == FlushPolicy::Written
+    /// Why the leader before, who has not heard of this election, may yet take for committed what the new one lacks. Under `written`
+    /// the last known leader was elected after those who had it lost their power; or the new one had it, and has lost it to damage that
+    /// looks like a torn end. Both are as good as an unclean election.
+    pub(crate) fn hidden_loss(&self, epoch: LeaderEpoch, node: NodeId) -> Option<Excuse> {
+        if !self.logs().any(|(other, log)| other != node && log.leads.is_some()) {
+            return None;
+        }
+        if self.log(node).is_some_and(|log| log.has_lost_unseen(log.end.max(self.committed_end))) {
+            return Some(Excuse::Damage);
+        }
+        let may_have_lost = self.terms.policy == FlushPolicy::Written
             && self.is_last_known(epoch, node)
-            && self.fallen_since(self.committed_end - 1) >= self.terms.min_isr
-            && is_led_elsewhere
+            && self.fallen_since(self.committed_end - 1) >= self.terms.min_isr;
+        may_have_lost.then_some(Excuse::Power)
     }
 
     /// Whether the controller has taken this leader because it led last. The same holds as for an unclean one.

@@ -116,6 +116,8 @@ pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result
         return Ok(());
     }
     wait_for_ready(world)?;
+    // A replica that has emptied its log may say so late.
+    demand_all(world, "a leader where somebody may lead", |world| awaited_leader(world))?;
     let undecided = undecided(world);
     if undecided.is_empty() {
         return Ok(());
@@ -162,7 +164,8 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
     };
     let prober = world.add_client(Box::new(Prober::new(plan.luck, world.now(), &brokers, config)));
     demand_client(world, "a cluster of the core", prober)?;
-    leaders_are_let_in(world)?;
+    // Whoever is recorded as leading a partition is let in, of any partition: clients are sent there.
+    demand_all(world, "leaders that are let in", |world| fenced_leader(world))?;
     if partitions.is_empty() {
         return Ok(());
     }
@@ -185,21 +188,31 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
     demand_client(world, "commits by the core", producer)
 }
 
-/// Whoever is recorded as leading a partition is let in, of any partition: clients are sent there.
-fn leaders_are_let_in(world: &mut World) -> Result<(), Violation> {
+/// Looks now and then what is `missing`, until nothing is.
+fn demand_all(
+    world: &mut World,
+    what: &str,
+    missing: fn(&mut World) -> Option<String>,
+) -> Result<(), Violation> {
     let mut look_at = world.now();
-    demand(
-        world,
-        "leaders that are let in",
-        |world| {
-            if world.now() < look_at {
-                return false;
-            }
-            look_at = world.now().after_ms(LOOK_MS);
-            fenced_leader(world).is_none()
-        },
-        |world| fenced_leader(world).unwrap_or_default(),
-    )
+    let is_done = |world: &mut World| {
+        if world.now() < look_at {
+            return false;
+        }
+        look_at = world.now().after_ms(LOOK_MS);
+        missing(world).is_none()
+    };
+    demand(world, what, is_done, |world| missing(world).unwrap_or_default())
+}
+
+/// A partition without a leader although some replica may lead, as the newest metadata have it.
+fn awaited_leader(world: &World) -> Option<String> {
+    newest_image(world)?.topics().find_map(|topic| {
+        let mut states = topic.partitions.iter();
+        let (index, _) =
+            states.find(|(_, it)| it.leader.is_none() && !(it.isr.is_empty() && it.elr.is_empty()))?;
+        Some(format!("nobody leads {}-{index}", topic.name))
+    })
 }
 
 /// A partition that is led by somebody who is left out, as the newest metadata have it.
@@ -259,17 +272,5 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
 /// Every replica holds what was committed.
 pub(super) fn replicas_agree(world: &mut World) -> Result<(), Violation> {
     wait_for_ready(world)?;
-    let mut look_at = world.now();
-    demand(
-        world,
-        "agreement of the replicas",
-        |world| {
-            if world.now() < look_at {
-                return false;
-            }
-            look_at = world.now().after_ms(LOOK_MS);
-            world.replicas.lagging().is_none()
-        },
-        |world| world.replicas.lagging().unwrap_or_default(),
-    )
+    demand_all(world, "agreement of the replicas", |world| world.replicas.lagging())
 }

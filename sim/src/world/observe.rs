@@ -182,7 +182,7 @@ impl World {
                     let truth = self.replicas.partition(index);
                     let is_led = truth.log(node).is_some_and(|log| log.leads.is_some());
                     if let Some(partition) = truth.workload.filter(|_| is_led) {
-                        self.ledger.carried(partition);
+                        self.ledger.carried(self.queue.now(), partition);
                     }
                 }
             }
@@ -294,12 +294,12 @@ impl World {
         // The leader before may be alone in sync, not know of this choice, and go on promising.
         let end = truth.committed_end;
         let lost = lost.or_else(|| truth.is_unclean(epoch, node).then_some((end, Excuse::Unclean)));
-        let hides_losses = lost.is_none() && truth.hides_losses(epoch, node);
+        let hidden = truth.hidden_loss(epoch, node);
         // Where the last known leader lacks something, nobody who led before it need have heard of that either.
-        if hides_losses || (lost.is_some() && truth.is_last_known(epoch, node)) {
+        if hidden.is_some() || (lost.is_some() && truth.is_last_known(epoch, node)) {
             truth.call_unclean(epoch, node);
         }
-        let lost = lost.or_else(|| hides_losses.then_some((end, Excuse::Power)));
+        let lost = lost.or(hidden.map(|excuse| (end, excuse)));
         if let Some((offset, excuse)) = lost {
             let copies = truth.copies_of(offset);
             truth.lose_from(offset);
