@@ -19,6 +19,7 @@ pub(crate) mod pipelines;
 pub mod reads;
 pub mod replies;
 pub mod retention;
+pub(crate) mod share_state;
 pub mod shares;
 pub mod transactions;
 

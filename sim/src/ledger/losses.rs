@@ -101,7 +101,12 @@ impl Ledger {
 
     /// Whether what share groups have done with the records of a partition was legally lost, or some of the records.
     pub(crate) fn has_lost_shares(&self, partition: PartitionId) -> bool {
-        self.damaged || self.losses.last(SHARE_TOPIC, None) > 0 || self.has_lost(partition)
+        self.has_lost_share_states() || self.has_lost(partition)
+    }
+
+    /// Whether something that share coordinators had written was legally lost.
+    pub(crate) fn has_lost_share_states(&self) -> bool {
+        self.damaged || self.losses.last(SHARE_TOPIC, None) > 0
     }
 }
 

@@ -23,6 +23,7 @@ use klamm_wire::{Str, Uuid};
 
 use crate::checkers::consumers::ConsumerFacts;
 use crate::checkers::groups::GroupFacts;
+use crate::checkers::share_state::ShareAccesses;
 use crate::checkers::shares::ShareFacts;
 use crate::checkers::{Check, Violation};
 use crate::clients::record::{self, ReadBatch, ReadRecord, RecordId};
@@ -229,6 +230,8 @@ pub struct Ledger {
     pub consumers: BTreeMap<Str, ConsumerFacts>,
     /// What members of share groups were told, by group and partition.
     pub shares: BTreeMap<(Str, PartitionId), ShareFacts>,
+    /// What brokers have asked share coordinators.
+    pub(crate) share_accesses: ShareAccesses,
     /// Partitions whose records a pipeline processes.
     pub processed: Vec<PartitionId>,
     /// How often a record may be given to members of a share group.

@@ -99,6 +99,8 @@ pub(crate) struct ReplicaLog {
     pub(crate) is_replaced: bool,
     /// Below it, batches were changed or taken out since the log was loaded.
     compacted_end: Offset,
+    /// Below it, compaction has taken out records because of later ones of their keys.
+    pub(super) superseded_end: Offset,
     /// Next offset.
     pub(crate) end: Offset,
     /// Below it, everything is written into the page cache, as far as the node was told.
@@ -157,7 +159,7 @@ impl ReplicaLog {
     /// All of it is removed, and with it what was known of producers. It goes on at `start`.
     pub(super) fn begin_anew(&mut self, start: Offset) {
         self.reset(start);
-        self.begun = start;
+        (self.begun, self.superseded_end) = (start, 0);
     }
 
     /// The log is empty and begins at `start`.
@@ -228,6 +230,7 @@ impl ReplicaLog {
             (self.lost, self.lost_before) = (None, None);
         }
         self.note_lost(self.start, self.end, Cause::Damage);
+        self.superseded_end = 0;
     }
 
     /// The log was compared with what is committed: whether what was lost of that is replicated back, all of it.
@@ -247,12 +250,19 @@ impl ReplicaLog {
     pub(super) fn lose_disk(&mut self) {
         self.doubt();
         self.note_lost(0, self.end, Cause::Disk);
-        (self.written_end, self.synced_end) = (0, 0);
+        (self.written_end, self.synced_end, self.superseded_end) = (0, 0, 0);
     }
 
     /// Whether batches were changed or taken out since it was loaded.
     pub(crate) fn is_compacted(&self) -> bool {
         self.compacted_end > self.start
+    }
+
+    /// Up to where it was compacted, if it has just been loaded with an end below that, and is not empty.
+    pub(crate) fn take_cut_below_compaction(&mut self) -> Option<Offset> {
+        let superseded_end =
+            (self.end < self.superseded_end).then(|| core::mem::take(&mut self.superseded_end));
+        superseded_end.filter(|_| self.start < self.end)
     }
 
     /// The log is compacted up to `end`.

@@ -276,6 +276,13 @@ impl Replicas {
         }
     }
 
+    /// A pass of compaction is over that has taken records out.
+    pub(crate) fn on_compaction_ended(&mut self, node: NodeId, name: &TopicPartition, end: Offset) {
+        if let Some(index) = self.named(node, name) {
+            self.partitions[index].log_mut(node).superseded_end = end;
+        }
+    }
+
     /// The first readable offset of a log has moved.
     pub(crate) fn on_start_moved(&mut self, node: NodeId, name: &TopicPartition, start: Offset) {
         if let Some(index) = self.named(node, name) {

@@ -163,6 +163,11 @@ impl Truth {
         self.committed_end == 0 && self.lost_in < 0
     }
 
+    /// Whether all that any leader has taken for committed still is.
+    pub(crate) fn has_one_history(&self) -> bool {
+        self.lost_in < 0 && self.unclean.is_empty()
+    }
+
     /// The newest leader: its epoch, who, and in which life.
     pub(crate) fn leader(&self) -> Option<(LeaderEpoch, NodeId, u32)> {
         self.leaders.last_key_value().map(|(epoch, (node, life))| (*epoch, *node, *life))

@@ -15,7 +15,7 @@ use klamm_wire::messages::Response;
 use super::machine::Process;
 use super::observe::proposed_by;
 use super::{Event, World};
-use crate::checkers::Check;
+use crate::checkers::{Check, share_state};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::disk::StepToken;
@@ -117,7 +117,7 @@ impl World {
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
             trace.line(time, Some(index), format!("<- {}", crate::describe::input(&input, &self.machines)));
         }
-        let asked = self.question(index, &input);
+        let (asked, checks_causes) = (self.question(index, &input), self.checks_causes());
         let Some(process) = &mut self.machines[index].process else { return };
         if let Some((id, correlation_id, question, views)) = asked {
             process.tenants.asked(id, correlation_id, question, views);
@@ -125,6 +125,9 @@ impl World {
         match &input {
             Input::Request(id, request) => {
                 process.outstanding.asked(time, *id, request.header.correlation_id);
+                if checks_causes {
+                    share_state::asked(&mut self.ledger, *id, request);
+                }
             }
             Input::Opened(id, _) => process.outstanding.opened(*id),
             Input::Closed(id) => {
@@ -262,6 +265,7 @@ impl World {
             }
             Effect::Reply(id, reply) => {
                 self.judge(index, id, &reply);
+                share_state::answered(&mut self.ledger, now, id, &reply);
                 let Some(process) = &mut self.machines[index].process else { return };
                 if process.outstanding.answered(&mut self.ledger, now, id, &reply) {
                     self.send_reply(index, id, reply);

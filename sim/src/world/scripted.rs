@@ -76,6 +76,11 @@ impl World {
         self.scripted.get_or_insert_default()
     }
 
+    /// Whether a run ends at a step that no client has felt yet. A script goes on, to show what comes of it.
+    pub(super) fn checks_causes(&self) -> bool {
+        self.scripted.is_none()
+    }
+
     pub(super) fn hear_change(&mut self, node: NodeId, event: &Observation) {
         let Some(scripted) = &mut self.scripted else { return };
         // Files name brokers by their ids here.
