@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use klamm_core::disk::{DirIndex, Path};
 use klamm_core::log::checkpoint::parse_offsets;
-use klamm_core::types::{METADATA_TOPIC, Offset, TopicPartition};
+use klamm_core::types::{Offset, TopicPartition};
 
 use super::tree::{InodeId, Tree};
 use super::{Disk, pick_file};
@@ -103,7 +103,7 @@ impl Disk {
             let first = segments.partition_point(|(base, ..)| *base < vouched).saturating_sub(1);
             let read_through = segments.into_iter().skip(first).filter(|(_, length, _)| *length > 0);
             let read_through = read_through.map(|(.., path)| path).collect();
-            (topic != METADATA_TOPIC).then_some(LogAtRest { name: known, vouched, read_through })
+            Some(LogAtRest { name: known, vouched, read_through })
         };
         let logs = entries.iter().filter(|entry| entry.is_dir).filter_map(|entry| log(&entry.name));
         logs.filter(|log| !log.read_through.is_empty()).collect()

@@ -15,6 +15,7 @@ mod ghost;
 mod given_up;
 mod half_open;
 mod isolate;
+mod late_message;
 mod links;
 mod lost_directory;
 mod lost_disk;
@@ -43,6 +44,8 @@ mod wanted;
 use std::collections::BTreeSet;
 
 use klamm_core::disk::DirIndex;
+use klamm_core::edge::Purpose;
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::Offset;
 
 use crate::clock::Time;
@@ -53,6 +56,7 @@ use crate::swarm::SWARM;
 use crate::world::{Event, World};
 
 pub(crate) use given_up::give_up;
+pub(crate) use late_message::{abandon, delay_request};
 pub(crate) use overtaken::restart;
 use rolling_restart::Rolling;
 pub(crate) use rolling_restart::roll;
@@ -173,6 +177,7 @@ pub const TABLE: &[FaultKind] = &[
     lost_segment::KIND,
     restored_disk::KIND,
     lost_disk::KIND,
+    late_message::KIND,
 ];
 
 /// The fault of that name.
@@ -232,6 +237,10 @@ pub struct Faults {
     /// Turns that are left out: index into the table, and how often the fault had its turn before.
     pub(crate) left_out: BTreeSet<(usize, u32)>,
     pub(crate) rolling: Option<Rolling>,
+    /// What becomes of the next requests between nodes.
+    delays: SortedMap<Purpose, late_message::Delay>,
+    /// The victim votes, and its copy of the metadata log was damaged.
+    pub(crate) has_damaged_voter: bool,
     /// The one machine whose copies may be damaged, where there are others.
     pub(crate) victim: Option<NodeId>,
     /// Its disk as it was in some life, by the epoch of that.

@@ -5,7 +5,7 @@
 //! nobody reads, nobody notices.
 
 use super::{Blow, FaultKind, Mix, pick_by_kind};
-use klamm_core::types::TopicPartition;
+use klamm_core::types::{METADATA_TOPIC, TopicPartition};
 
 use crate::coverage::Point;
 use crate::disk::Harm;
@@ -44,6 +44,8 @@ pub(super) fn harm(world: &mut World, random: &mut Stream, harm: Harm) -> Option
         let path = random.pick(&log.read_through);
         if world.machines[node].disk.harm(path, harm) {
             world.replicas.on_damaged(node, &log.name, log.vouched);
+            world.faults.has_damaged_voter |=
+                &*log.name.topic == METADATA_TOPIC && mere_broker(world).is_none();
             world.hit(Point::CopyDamaged);
             harmed.push(format!("{} (synced below {})", path.name, log.vouched));
         }
@@ -56,6 +58,12 @@ pub(super) fn harm(world: &mut World, random: &mut Stream, harm: Harm) -> Option
 
 /// Whether another replica of a partition may lead, too: what was lost with the only one is for an operator to decide.
 fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
+    if &*name.topic == METADATA_TOPIC {
+        // Voters that may change may be fewer soon.
+        let machine = &world.machines[victim];
+        let has_three_voters = machine.directory.is_none() && machine.config.quorum_voters.len() >= 3;
+        return !machine.config.roles.controller || has_three_voters;
+    }
     let images = world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
     let Some(newest) = images.max_by_key(|image| image.offset) else { return false };
     let Some(topic) = newest.topic(&name.topic) else { return false };

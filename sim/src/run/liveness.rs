@@ -26,7 +26,8 @@ const LOOK_MS: u64 = 20;
 /// In a share of the runs, only a core is healed at first and has to serve.
 pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Violation> {
     let random = &mut Stream::new(plan.luck, "core");
-    if plan.machines.len() < 2 || !random.chance(500_000) {
+    // A voter that has lost records gives no vote: a bare majority with it elects nobody.
+    if plan.machines.len() < 2 || world.faults.has_damaged_voter || !random.chance(500_000) {
         return Ok(());
     }
     let core = draw_core(world, plan, random);

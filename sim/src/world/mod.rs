@@ -77,6 +77,8 @@ pub(crate) enum Event {
     Restart(NodeId, End),
     /// A client is told that a connection is gone, with what it has asked under way; until then it may ask something.
     GiveUp(usize, Time),
+    /// The clients of a node lose patience while something is late.
+    Abandon(NodeId),
     /// A node in this life has gone on without one of its log directories for long enough.
     Repair(NodeId, u32),
     /// A fault that was added from outside strikes.
@@ -295,6 +297,7 @@ impl World {
             Event::Roll => crate::faults::roll(self),
             Event::Restart(node, end) => crate::faults::restart(self, node, end),
             Event::GiveUp(connection, patience) => crate::faults::give_up(self, connection, patience),
+            Event::Abandon(node) => crate::faults::abandon(self, node),
             Event::Repair(node, life) => self.repair(node, life),
             Event::Own(fault) => self.strike_own(fault),
         }
@@ -335,6 +338,7 @@ impl World {
                 | Event::Roll
                 | Event::Restart(..)
                 | Event::GiveUp(..)
+                | Event::Abandon(_)
                 | Event::Own(_)
         );
         let class = if is_fault { CLASS_FAULT } else { CLASS_NORMAL };

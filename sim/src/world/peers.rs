@@ -148,6 +148,7 @@ impl World {
     }
 
     pub(super) fn transmit_request(&mut self, index: usize, request: PeerRequest) {
+        crate::faults::delay_request(self, index);
         let packet = if self.network.config.encode {
             match panics::catch(|| encode_peer_request(&request)) {
                 Ok(segments) => Packet::RequestFrame(segments.to_bytes().slice(4..)),
