@@ -68,6 +68,11 @@ impl Stream {
         self.between(bottom, top)
     }
 
+    /// The larger of two draws of [`Self::scaled`]: for an interval or a size whose small values cost many events.
+    pub(crate) fn mostly_large(&mut self, low: u64, high: u64) -> u64 {
+        self.scaled(low, high).max(self.scaled(low, high))
+    }
+
     /// Whether something with a chance of `parts` in a million happens.
     pub fn chance(&mut self, parts: u32) -> bool {
         // No draw for what cannot happen: most faults are off most of the time.

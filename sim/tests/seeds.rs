@@ -29,8 +29,10 @@ fn forty_seeds_keep_every_promise() {
     assert!(summary.records.0 > 10_000, "{} records were acknowledged", summary.records.0);
 }
 
-/// Seeds that have failed, and what was wrong.
+/// Seeds that have failed, and what was wrong. A seed stands for another run once plans or timing change: what has to stay
+/// mended in the broker has a test or a scenario, too.
 const MENDED: &[(u64, &str)] = &[
+    (26, "a record was taken in one epoch of its leader, sent in the next, and counted as held in that"),
     (52, "a fetch from an older segment waited for bytes that the next segment had"),
     (1224, "a checker forgot what a machine had lost with its power when that went again"),
     (1469, "a replica that had to begin anew above its own start was held to the marks before"),
@@ -38,12 +40,23 @@ const MENDED: &[(u64, &str)] = &[
         1697,
         "the marks beside the records a log began anew with were forgotten, and a deletion waited for them without end",
     ),
+    (2469, "figures of one leader were held against what was read from the one before"),
+    (2959, "an answer of a group that had expired was taken for one of the next group of its name"),
     (
         3174,
         "a leader that could not say yet where a share group begins asked itself again at once, without end",
     ),
+    (
+        5271,
+        "a metadata log from before the first registration was taken for Kafka's, and a gap in it for compaction",
+    ),
     (6137, "a leader took more for committed after its disk had failed"),
     (10_066, "a member was believed that its coordinator had kept it, and that one had a successor"),
+    (
+        12_852,
+        "offsets had expired while their group was empty, and one member was back before another one looked",
+    ),
+    (13_003, "a deposed leader committed what its successor had lost to damage that looks like a torn end"),
     (13_459, "a paused leader took for committed what had been lost with the power of the others"),
     (17_508, "the marker of a transaction was legally lost with its offset"),
     (21_299, "a leader counted a replica that had just been taken from the partition"),

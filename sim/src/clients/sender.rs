@@ -81,7 +81,7 @@ impl Sender {
             batch_size: config.batch_bytes,
             linger_ms: config.linger_ms,
             max_block_ms: 20_000,
-            delivery_timeout_ms: 20_000,
+            delivery_timeout_ms: u32::try_from(random.scaled(3_100, 20_000)).expect("small"),
             max_in_flight: config.in_flight_max,
             ..ProducerConfig::default()
         };

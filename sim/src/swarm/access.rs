@@ -5,18 +5,15 @@ use klamm_core::security::acl::Authorizer;
 use klamm_wire::Str;
 
 use super::MachinePlan;
-use super::workload::TopicPlan;
+use super::topics::TopicPlan;
 use crate::clients::glutton::GluttonConfig;
 use crate::clients::tenant::TenantConfig;
 use crate::clients::warden::WardenConfig;
 use crate::clock::Time;
 use crate::random::Stream;
 
-/// In so many of a million runs there are rules, and tenants for whom they are.
-const ACCESS_CHANCE: u32 = 250_000;
-
-/// In so many of them somebody has a quota, too.
-const QUOTA_CHANCE: u32 = 500_000;
+/// In so many of a million runs with rules somebody has a quota, too.
+const QUOTA_CHANCE: u32 = 700_000;
 
 /// In so many of those in a million it is the time of nodes that he takes, and not bytes.
 const WORK_CHANCE: u32 = 300_000;
@@ -29,17 +26,16 @@ pub(super) struct Access {
     pub(super) glutton: Option<(Time, GluttonConfig)>,
 }
 
-/// In a share of the runs nodes ask who may do what. All clients but the tenants may do everything, like the nodes themselves.
+/// Nodes ask who may do what. All clients but the tenants may do everything, like the nodes themselves.
 pub(super) fn draw(
     random: &mut Stream,
     machines: &mut [MachinePlan],
     topics: &[TopicPlan],
     chaos_ms: u64,
 ) -> Option<Access> {
-    let is_drawn = random.chance(ACCESS_CHANCE);
     let allow_if_no_acl = random.chance(300_000);
     let names: Vec<Str> = topics.iter().map(|topic| topic.new.name.clone()).collect();
-    if !is_drawn || names.is_empty() {
+    if names.is_empty() {
         return None;
     }
     let authorizer =

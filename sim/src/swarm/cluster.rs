@@ -5,6 +5,7 @@ use klamm_core::edge::ListenerKind;
 use klamm_core::types::BrokerId;
 use klamm_wire::Uuid;
 
+use super::focus::Focus;
 use crate::network::NodeId;
 use crate::random::Stream;
 use crate::world::address::{CONTROLLER_LISTENER, address, listeners, rack_of};
@@ -22,12 +23,16 @@ pub(super) fn alone(common: Config) -> Config {
 /// The nodes of a cluster, no more than `machines_max` unless it takes more to have so many brokers.
 pub(super) fn draw(
     seed: u64,
-    common: &Config,
+    (common, focus): (&Config, &Focus),
     machines_max: Option<usize>,
     brokers_min: usize,
 ) -> Vec<Config> {
     let random = &mut Stream::new(seed, "cluster");
-    let mut roles = draw_roles(random);
+    let mut roles = match focus.clusters {
+        [] => draw_roles(random),
+        clusters => random.pick(clusters).to_vec(),
+    };
+    random.shuffle(&mut roles);
     roles.truncate(machines_max.unwrap_or(usize::MAX).max(1));
     make_complete(&mut roles);
     let brokers = roles.iter().filter(|roles| roles.broker).count();
@@ -67,9 +72,9 @@ pub(super) fn draw(
 /// controllers watch, until they are added. With one controller there is nothing to change.
 ///
 /// Source: KIP-853.
-pub(super) fn draw_dynamic_quorum(seed: u64, configs: &mut [Config]) -> Option<Vec<NodeId>> {
+pub(super) fn draw_dynamic_quorum(seed: u64, configs: &mut [Config], chance: u32) -> Option<Vec<NodeId>> {
     let random = &mut Stream::new(seed, "dynamic quorum");
-    let is_dynamic = random.chance(350_000);
+    let is_dynamic = random.chance(chance);
     // More controllers than a cluster of so many machines would have: there has to be somebody to add.
     if random.chance(500_000) {
         for (node, config) in configs.iter_mut().enumerate().filter(|_| is_dynamic) {
@@ -125,7 +130,6 @@ fn draw_roles(random: &mut Stream) -> Vec<Roles> {
         _ => (0..count).map(|_| *random.pick(&[Roles::BOTH, Roles::BROKER, Roles::CONTROLLER])).collect(),
     };
     make_complete(&mut roles);
-    random.shuffle(&mut roles);
     roles
 }
 
@@ -141,17 +145,21 @@ fn draw_bounds(random: &mut Stream, common: &Config) -> Config {
     let long = |value: u64| i64::try_from(value).expect("small");
     let int = |value: u64| u32::try_from(value).expect("small");
     let heartbeat_ms = random.scaled(50, 1_000);
-    let fetch_wait_ms = random.scaled(10, 500);
+    let fetch_wait_ms = random.mostly_large(10, 500);
     let quorum_fetch_ms = random.scaled(150, 2_000);
     Config {
         quorum_election_timeout_ms: long(random.scaled(100, 1_000)),
         quorum_fetch_timeout_ms: long(quorum_fetch_ms),
         quorum_election_backoff_max_ms: long(random.scaled(50, 1_000)),
         quorum_request_timeout_ms: long(random.scaled(150, 2_000)),
-        quorum_retry_backoff_ms: long(random.scaled(5, 50)),
+        quorum_retry_backoff_ms: long(random.mostly_large(5, 50)),
         quorum_fetch_max_bytes: int(random.scaled(1 << 9, 1 << 16)),
         quorum_fetch_snapshot_max_bytes: int(random.scaled(1 << 8, 1 << 14)),
-        metadata_idle_interval_ms: if random.chance(200_000) { 0 } else { long(random.scaled(50, 500)) },
+        metadata_idle_interval_ms: if random.chance(200_000) {
+            0
+        } else {
+            long(random.mostly_large(50, 500))
+        },
         broker_heartbeat_interval_ms: long(heartbeat_ms),
         broker_session_timeout_ms: long(heartbeat_ms * random.between(3, 8) + 200),
         request_timeout_ms: long(fetch_wait_ms + random.scaled(200, 3_000)),
@@ -163,7 +171,7 @@ fn draw_bounds(random: &mut Stream, common: &Config) -> Config {
         // decide about thousands of records.
         replica_fetch_min_bytes: int(random.scaled(1, 500).min(if fetch_wait_ms > 200 { 1 } else { 500 }))
             .cast_signed(),
-        replica_fetch_backoff_ms: long(random.scaled(5, 500)),
+        replica_fetch_backoff_ms: long(random.mostly_large(5, 500)),
         auto_leader_rebalance: random.chance(700_000),
         leader_imbalance_check_interval_ms: long(random.scaled(500, 20_000)),
         unclean_election_interval_ms: long(random.scaled(500, 20_000)),
@@ -178,14 +186,17 @@ mod tests {
     use klamm_core::sorted::SortedSet;
 
     use super::*;
+    use crate::swarm::focus::EVERYTHING;
 
     /// Goal: a quorum whose voters change begins with voters, has controllers to add, and everybody finds it.
     #[test]
     fn a_dynamic_quorum_is_found_by_everybody() {
         let (mut dynamic, mut growing) = (0, 0);
         for seed in 0..300 {
-            let mut configs = draw(seed, &Config::default(), None, 1);
-            let Some(voters) = draw_dynamic_quorum(seed, &mut configs) else { continue };
+            let mut configs = draw(seed, (&Config::default(), &EVERYTHING), None, 1);
+            let Some(voters) = draw_dynamic_quorum(seed, &mut configs, EVERYTHING.dynamic_quorum) else {
+                continue;
+            };
             dynamic += 1;
             let controllers: Vec<NodeId> =
                 (0..configs.len()).filter(|node| configs[*node].roles.controller).collect();
@@ -208,7 +219,7 @@ mod tests {
     fn every_cluster_has_voters_and_brokers() {
         let mut sizes = SortedSet::new();
         for seed in 0..300 {
-            let configs = draw(seed, &Config::default(), None, 1);
+            let configs = draw(seed, (&Config::default(), &EVERYTHING), None, 1);
             sizes.insert(configs.len());
             let voters = &configs[0].quorum_voters;
             assert!(!voters.is_empty(), "seed {seed}");

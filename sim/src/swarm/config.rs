@@ -6,9 +6,6 @@ use crate::clients::carrier::directory;
 use crate::disk::Latency;
 use crate::random::Stream;
 
-/// In so many of a million runs there are several log directories.
-const DIRECTORIES_CHANCE: u32 = 200_000;
-
 /// What all nodes of a run have in common, alone or not.
 pub(super) fn draw(random: &mut Stream) -> Config {
     let int = |value: u64| i32::try_from(value).expect("small");
@@ -26,11 +23,11 @@ pub(super) fn draw(random: &mut Stream) -> Config {
     Config {
         flush_policy,
         topic,
-        tail_memory_bytes: random.scaled(1 << 10, 1 << 20),
-        read_chunk_bytes: u32::try_from(random.scaled(512, 1 << 16)).expect("small"),
+        tail_memory_bytes: random.mostly_large(1 << 10, 1 << 20),
+        read_chunk_bytes: u32::try_from(random.mostly_large(512, 1 << 16)).expect("small"),
         fetch_session_slots: u32::try_from(random.between(1, 6)).expect("small"),
-        retention_check_interval_ms: long(random.scaled(100, 5_000)),
-        checkpoint_interval_ms: long(random.scaled(50, 3_000)),
+        retention_check_interval_ms: long(random.mostly_large(100, 5_000)),
+        checkpoint_interval_ms: long(random.mostly_large(50, 3_000)),
         offsets_topic_partitions: int(random.between(1, 4)),
         offsets_topic_replication_factor: 1,
         offsets_topic_segment_bytes: int(random.scaled(1 << 10, 1 << 16)),
@@ -38,13 +35,13 @@ pub(super) fn draw(random: &mut Stream) -> Config {
         transaction_topic_replication_factor: 1,
         transaction_topic_segment_bytes: int(random.scaled(1 << 10, 1 << 16)),
         transaction_topic_min_isr: int(random.between(1, 2)),
-        transaction_timeout_check_interval_ms: long(random.scaled(50, 3_000)),
+        transaction_timeout_check_interval_ms: long(random.mostly_large(50, 3_000)),
         transactional_id_check_interval_ms: long(random.scaled(500, 60_000)),
         verification_retry_max_ms: long(random.below(200)),
         offsets_retention_check_interval_ms: long(random.scaled(500, 10_000)),
         group_initial_rebalance_delay_ms: long(random.below(500)),
         group_min_session_timeout_ms: 100,
-        metadata_snapshot_bytes: random.scaled(1 << 9, 1 << 14),
+        metadata_snapshot_bytes: random.mostly_large(1 << 9, 1 << 14),
         metadata_snapshot_interval_ms: long(random.scaled(500, 60_000)),
         connections_max_idle_ms: long(random.scaled(2_000, 600_000)),
         logs_opened_at_once: u32::try_from(random.scaled(1, 64)).expect("small"),
@@ -73,9 +70,9 @@ pub(super) fn draw_compaction(random: &mut Stream, config: Config) -> Config {
     };
     Config {
         topic,
-        cleaner_backoff_ms: long(random.scaled(20, 3_000)),
-        cleaner_dedupe_buffer_bytes: random.scaled(40, 40_000),
-        cleaner_io_buffer_bytes: u32::try_from(random.scaled(100, 1 << 16)).expect("small"),
+        cleaner_backoff_ms: long(random.mostly_large(20, 3_000)),
+        cleaner_dedupe_buffer_bytes: random.mostly_large(40, 40_000),
+        cleaner_io_buffer_bytes: u32::try_from(random.mostly_large(100, 1 << 16)).expect("small"),
         ..config
     }
 }
@@ -134,8 +131,8 @@ pub(super) fn draw_shares(random: &mut Stream, config: Config) -> Config {
 }
 
 /// In a share of the runs, brokers have several log directories, each as if on a disk of its own.
-pub(super) fn draw_directories(random: &mut Stream, configs: &mut [Config]) {
-    if !random.chance(DIRECTORIES_CHANCE) {
+pub(super) fn draw_directories(random: &mut Stream, configs: &mut [Config], chance: u32) {
+    if !random.chance(chance) {
         return;
     }
     for config in configs.iter_mut().filter(|config| config.roles.broker) {

@@ -3,7 +3,7 @@
 use klamm_core::config::{Config, FlushPolicy};
 
 use super::MachinePlan;
-use super::workload::TopicPlan;
+use super::topics::TopicPlan;
 use crate::network::NodeId;
 use crate::random::Stream;
 

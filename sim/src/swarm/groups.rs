@@ -1,7 +1,8 @@
 //! Groups of every kind: who is in them, and how their members behave.
 
 use super::MachinePlan;
-use super::workload::{TopicPlan, pick_some, start};
+use super::topics::TopicPlan;
+use super::workload::{pick_some, start};
 use crate::clients::consumer::{Change, ConsumerConfig};
 use crate::clients::member::MemberConfig;
 use crate::clients::sharer::SharerConfig;
@@ -9,12 +10,9 @@ use crate::clock::Time;
 use crate::ledger::PartitionId;
 use crate::random::Stream;
 
-/// In a share of the runs, a group of some members, or two.
+/// A group of some members, or two.
 pub(super) fn draw_members(random: &mut Stream, partitions: &[PartitionId]) -> Vec<(Time, MemberConfig)> {
     let mut members = Vec::new();
-    if !random.chance(500_000) {
-        return members;
-    }
     for group in 0..random.between(1, 2) {
         let partitions = pick_some(random, partitions);
         let session_ms = i32::try_from(random.scaled(200, 6_000)).expect("small");
@@ -36,7 +34,7 @@ pub(super) fn draw_members(random: &mut Stream, partitions: &[PartitionId]) -> V
     members
 }
 
-/// In a share of the runs, a group of the consumer protocol, or two. Its members subscribe to the same topics or to some
+/// A group of the consumer protocol, or two. Its members subscribe to the same topics or to some
 /// of them each, by name or, if to all, by a regular expression.
 pub(super) fn draw_consumers(
     random: &mut Stream,
@@ -44,9 +42,6 @@ pub(super) fn draw_consumers(
     topics: &[TopicPlan],
 ) -> Vec<(Time, ConsumerConfig)> {
     let mut members = Vec::new();
-    if !random.chance(500_000) {
-        return members;
-    }
     let session_ms = machines[0].config.group_consumer_session_timeout_ms.unsigned_abs().into();
     let topics: Vec<&TopicPlan> = topics.iter().filter(|topic| !topic.is_transactional).collect();
     for group in 0..random.between(1, 2) {
@@ -90,16 +85,13 @@ pub(super) fn draw_consumers(
     members
 }
 
-/// In a share of the runs, a share group, or two.
+/// A share group, or two.
 pub(super) fn draw_sharers(
     random: &mut Stream,
     machines: &[MachinePlan],
     topics: &[TopicPlan],
 ) -> Vec<(Time, SharerConfig)> {
     let mut sharers = Vec::new();
-    if !random.chance(400_000) {
-        return sharers;
-    }
     let lock_ms = machines[0].config.share_record_lock_ms.unsigned_abs();
     for group in 0..random.between(1, 2) {
         let from_start = random.chance(600_000);
@@ -129,7 +121,7 @@ pub(super) fn draw_sharers(
     sharers
 }
 
-/// In a share of the runs, a group whose members are changed from one protocol to the other and back. They are numbered from
+/// A group whose members are changed from one protocol to the other and back. They are numbered from
 /// `first` on, and subscribe to the same topics.
 pub(super) fn draw_changing(
     random: &mut Stream,
@@ -137,9 +129,6 @@ pub(super) fn draw_changing(
     topics: &[TopicPlan],
     first: u64,
 ) -> Vec<(Time, ConsumerConfig)> {
-    if !random.chance(300_000) {
-        return Vec::new();
-    }
     let is_cooperative = random.chance(500_000);
     let rebalance_ms = i32::try_from(random.scaled(300, 3_000)).expect("small");
     let pause_ms_max = random.scaled(10, 500);
@@ -165,16 +154,13 @@ pub(super) fn draw_changing(
     members.collect()
 }
 
-/// In a share of the runs, a group of Kafka Streams. Its members are numbered from `first` on, and have one topology.
+/// A group of Kafka Streams. Its members are numbered from `first` on, and have one topology.
 pub(super) fn draw_streams(
     random: &mut Stream,
     machines: &[MachinePlan],
     topics: &[TopicPlan],
     first: u64,
 ) -> Vec<(Time, ConsumerConfig)> {
-    if !random.chance(300_000) {
-        return Vec::new();
-    }
     let (mut names, mut partitions, mut place) = (Vec::new(), Vec::new(), 0);
     for topic in topics.iter().filter(|topic| !topic.is_transactional) {
         let count = topic.new.partitions.unsigned_abs() as usize;

@@ -6,22 +6,19 @@ use super::workload::Workload;
 use crate::faults;
 use crate::random::Stream;
 
-/// In so many of a million runs what groups have committed, and transactional ids, are forgotten within seconds.
-const SHORT_CHANCE: u32 = 250_000;
-
 /// So long offsets are kept at most, in milliseconds, where things are forgotten within seconds.
 const SHORT_OFFSETS_MS: u64 = 10_000;
 
-/// Draws the lifetimes. Where they are short all clocks are right: a coordinator that is minutes ahead of the one before would
+/// Draws the lifetimes, which are short by `chance`. Then all clocks are right: a coordinator that is minutes ahead of the one before would
 /// forget everything at once.
 pub(super) fn draw(
     random: &mut Stream,
     machines: &mut [MachinePlan],
-    workload: &Workload,
+    (workload, chance): (&Workload, u32),
     faults: &mut Vec<(usize, u64)>,
 ) {
     let long = |value: u64| i64::try_from(value).expect("small");
-    let is_short = random.chance(SHORT_CHANCE);
+    let is_short = random.chance(chance);
     let (offsets_ms, ids_ms) =
         (long(random.scaled(500, SHORT_OFFSETS_MS)), long(random.scaled(3_000, 30_000)));
     // Pipelines and bookkeepers are sure that they find what they have committed.

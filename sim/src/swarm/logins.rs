@@ -11,10 +11,7 @@ use crate::clock::Time;
 use crate::random::Stream;
 use crate::world::address::{CONTROLLER_LISTENER, GUEST_LISTENER};
 
-/// So many runs in a million have guests.
-const CHANCE: u32 = 150_000;
-
-/// In so many of those in a million there are delegation tokens.
+/// In so many of a million runs with guests there are delegation tokens.
 const TOKENS: u32 = 500_000;
 
 /// No login of a guest lasts longer, if it has an end.
@@ -27,12 +24,9 @@ pub(super) struct Guests {
     pub(super) guests: Vec<(Time, GuestConfig)>,
 }
 
-/// Secures the listeners of a share of the runs.
-pub(super) fn secure(seed: u64, configs: &mut [Config]) -> Option<Guests> {
+/// Secures the listeners.
+pub(super) fn secure(seed: u64, configs: &mut [Config]) -> Guests {
     let random = &mut Stream::new(seed, "logins");
-    if !random.chance(CHANCE) {
-        return None;
-    }
     let mut lifetime = || match random.chance(200_000) {
         true => 0,
         false => i64::try_from(random.scaled(2_000, 20_000)).expect("small"),
@@ -75,5 +69,5 @@ pub(super) fn secure(seed: u64, configs: &mut [Config]) -> Option<Guests> {
     };
     let guests = users.iter().enumerate().map(guest).collect();
     let porter = PorterConfig { users, pause_ms_max: random.scaled(50, 3_000) };
-    Some(Guests { porter: (start(random), porter), guests })
+    Guests { porter: (start(random), porter), guests }
 }

@@ -8,6 +8,7 @@ mod calm;
 mod cluster;
 mod config;
 mod copies;
+mod focus;
 mod groups;
 mod lifetimes;
 mod logins;
@@ -36,16 +37,23 @@ use crate::world::address::address;
 
 pub use calm::CALM;
 pub(crate) use calm::find as calm;
+use focus::{ClientKind, Focus};
 use workload::Workload;
 
 /// In so many of a million clusters whose voters are configured, they come to stand in the log while the chaos lasts.
 const RAISE_CHANCE: u32 = 400_000;
 
 /// So many runs in a million are those of clusters, unless it is asked for otherwise.
-const CLUSTER_CHANCE: u32 = 500_000;
+const CLUSTER_CHANCE: u32 = 600_000;
 
-/// In so many of a million clusters, one machine's copies are damaged.
-const ONE_COPY_CHANCE: u32 = 0;
+/// In so many of a million runs the chaos lasts for 16 to 30 seconds; in the others it is shorter.
+const LONG_CHANCE: u32 = 40_000;
+
+/// So many of a million runs with a focus have one of its faults.
+const FOCUS_FAULT_CHANCE: u32 = 650_000;
+
+/// Other faults are so many times rarer there.
+const OTHER_FAULTS_RARER: u32 = 8;
 
 /// The number of the topic of transactors: everybody's are the ones before.
 const TRANSACTIONS: usize = 3;
@@ -153,6 +161,7 @@ pub struct Plan {
     pub first_voters: Vec<NodeId>,
     /// The one machine whose copies are damaged, in runs of that kind.
     pub victim: Option<NodeId>,
+    focus: &'static Focus,
     workload: Workload,
     /// What is left out of it.
     pub cuts: Cuts,
@@ -200,7 +209,6 @@ impl Plan {
             return Self::draw_without(seed, flaw, Size::Any, &cuts.and(&small));
         }
         let random = &mut Stream::new(seed, "plan");
-        let is_damaged = random.chance(120_000);
         let common = config::draw(&mut Stream::new(seed, "config"));
         let common =
             config::draw_consumers(&mut Stream::new(seed, "consumer config"), Config { flaw, ..common });
@@ -213,25 +221,28 @@ impl Plan {
             Size::One => false,
             Size::Many | Size::Damaged => true,
         };
-        let is_one_copy = size == Size::Damaged || Stream::new(seed, "one copy").chance(ONE_COPY_CHANCE);
-        let mix = match (many && is_one_copy, is_damaged) {
-            (true, _) => Mix::OneCopy,
-            (false, true) => Mix::Damage,
-            (false, false) => Mix::Promise,
+        let focus = match size {
+            Size::Damaged => &focus::DAMAGE,
+            _ => Focus::draw(&mut Stream::new(seed, "focus"), many),
         };
+        let mix = focus.draw_mix(random);
         let brokers_min = if mix == Mix::OneCopy { copies::COPIES } else { 1 };
         let small_batch_bytes = u64::from(common.topic.segment_bytes.unsigned_abs()) / 2;
         let mut configs = if many {
-            cluster::draw(seed, &common, cuts.machines, brokers_min)
+            cluster::draw(seed, (&common, focus), cuts.machines, brokers_min)
         } else {
             vec![cluster::alone(common)]
         };
-        let voters = if many { cluster::draw_dynamic_quorum(seed, &mut configs) } else { None };
-        config::draw_directories(&mut Stream::new(seed, "log directories"), &mut configs);
+        for config in &mut configs {
+            (focus.config)(&mut Stream::new(seed, "focus of the configuration"), config);
+        }
+        let voters =
+            if many { cluster::draw_dynamic_quorum(seed, &mut configs, focus.dynamic_quorum) } else { None };
+        config::draw_directories(&mut Stream::new(seed, "log directories"), &mut configs, focus.directories);
         if mix == Mix::OneCopy {
             copies::secure(&mut configs);
         }
-        let guests = logins::secure(seed, &mut configs);
+        let guests = focus.has(random, ClientKind::Guests).then(|| logins::secure(seed, &mut configs));
         let is_voter = |node| match &voters {
             Some(voters) => voters.contains(&node),
             None => configs[node].roles.controller,
@@ -250,15 +261,23 @@ impl Plan {
             per_kib: random.scaled(10, 100_000),
             encode: random.chance(400_000),
         };
-        let chaos_ms = random.scaled(2_000, 30_000).max(cuts.lasts_ms.unwrap_or(0));
+        let chaos_ms = draw_chaos_ms(random, focus).max(cuts.lasts_ms.unwrap_or(0));
         let chaos_ms = chaos_ms.min(cuts.chaos_ms.unwrap_or(u64::MAX));
-        let mut workload = Workload::draw(seed, (&machines, mix), small_batch_bytes, chaos_ms, cuts);
+        let mut workload = Workload::draw(seed, (&machines, mix, focus), small_batch_bytes, chaos_ms, cuts);
         workload.guests = guests;
-        workload.access =
-            access::draw(&mut Stream::new(seed, "access"), &mut machines, &workload.topics, chaos_ms);
+        if focus.has(random, ClientKind::Tenants) {
+            workload.access =
+                access::draw(&mut Stream::new(seed, "access"), &mut machines, &workload.topics, chaos_ms);
+        }
+        (focus.workload)(&mut Stream::new(seed, "focus of the workload"), &mut workload);
         workload.limit(cuts.records.unwrap_or(u32::MAX));
-        let mut faults = draw_faults(&mut Stream::new(seed, "fault mix"), mix, machines.len());
-        lifetimes::draw(&mut Stream::new(seed, "lifetimes"), &mut machines, &workload, &mut faults);
+        let mut faults = draw_faults(&mut Stream::new(seed, "fault mix"), (mix, focus), machines.len());
+        lifetimes::draw(
+            &mut Stream::new(seed, "lifetimes"),
+            &mut machines,
+            (&workload, focus.short_lifetimes),
+            &mut faults,
+        );
         Self {
             seed,
             luck: cuts.luck.map_or(seed, |luck| Stream::numbered(seed, "luck", luck).bits()),
@@ -270,6 +289,7 @@ impl Plan {
             first_voters,
             victim: (mix == Mix::OneCopy)
                 .then(|| copies::draw_victim(&mut Stream::new(seed, "victim"), &machines)),
+            focus,
             workload,
             machines,
             cuts: cuts.clone(),
@@ -355,15 +375,27 @@ fn signed(random: &mut Stream, bound: u64) -> i64 {
     if random.chance(500_000) { value } else { -value }
 }
 
-fn draw_faults(random: &mut Stream, mix: Mix, machines: usize) -> Vec<(usize, u64)> {
-    // One run in ten has no fault at all: what fails there is simple.
-    if random.chance(100_000) {
+/// A second of a run with a focus costs less, and the first ones pass until what it is about has begun.
+fn draw_chaos_ms(random: &mut Stream, focus: &Focus) -> u64 {
+    let least = if focus.faults.is_empty() { 2_000 } else { 4_000 };
+    if random.chance(LONG_CHANCE) { random.between(16_000, 30_000) } else { random.scaled(least, 15_999) }
+}
+
+fn draw_faults(random: &mut Stream, (mix, focus): (Mix, &Focus), machines: usize) -> Vec<(usize, u64)> {
+    // Some runs have no fault at all: what fails there is simple.
+    if focus.faults.is_empty() && random.chance(100_000) {
         return Vec::new();
     }
     let mut chosen = Vec::new();
     for (index, kind) in TABLE.iter().enumerate() {
+        let (shortest, longest) = kind.gap_ms;
+        let (chance, longest) = match focus.faults {
+            [] => (kind.chance, longest),
+            named if named.contains(&kind.name) => (FOCUS_FAULT_CHANCE, (longest / 2).max(shortest)),
+            _ => (kind.chance / OTHER_FAULTS_RARER, longest),
+        };
         // Drawn in any case, so that the table can grow at its end.
-        let (hit, gap) = (random.chance(kind.chance), random.scaled(kind.gap_ms.0, kind.gap_ms.1));
+        let (hit, gap) = (random.chance(chance), random.scaled(shortest, longest));
         let fits = kind.machines <= machines && mix.has(kind.mix);
         if hit && fits {
             chosen.push((index, gap));

@@ -4,7 +4,8 @@ use klamm_core::edge::ListenerKind;
 use klamm_core::types::BrokerId;
 
 use super::MachinePlan;
-use super::workload::{TopicPlan, count_partitions};
+use super::topics::TopicPlan;
+use super::workload::count_partitions;
 use crate::clients::carrier::CarrierConfig;
 use crate::clients::juggler::JugglerConfig;
 use crate::clients::mover::MoverConfig;
@@ -15,13 +16,13 @@ use crate::network::NodeId;
 use crate::random::Stream;
 use crate::world::address::address;
 
-/// In a share of the clusters, somebody who changes things.
+/// In a cluster, somebody who changes things.
 pub(super) fn draw_operator(
     random: &mut Stream,
     machines: &[MachinePlan],
     topics: &[TopicPlan],
 ) -> Option<(Time, OperatorConfig)> {
-    if machines.len() == 1 || !random.chance(400_000) {
+    if machines.len() == 1 {
         return None;
     }
     let partitions = (0..count_partitions(topics)).collect();
@@ -29,7 +30,7 @@ pub(super) fn draw_operator(
     Some((Time::default().after_ms(random.between(200, 3_000)), config))
 }
 
-/// In a share of the clusters, somebody who moves the leaders of the coordinators' partitions.
+/// In a cluster, somebody who moves the leaders of the coordinators' partitions.
 pub(super) fn draw_juggler(
     random: &mut Stream,
     machines: &[MachinePlan],
@@ -39,7 +40,7 @@ pub(super) fn draw_juggler(
     let mut replicas: Vec<BrokerId> = brokers.map(|machine| machine.config.node_id).collect();
     let common = &machines[0].config;
     let factor = usize::try_from(common.transaction_topic_replication_factor).expect("small");
-    if replicas.len() < 2 || factor < 2 || !random.chance(300_000) {
+    if replicas.len() < 2 || factor < 2 {
         return None;
     }
     random.shuffle(&mut replicas);
@@ -53,7 +54,7 @@ pub(super) fn draw_juggler(
     Some((Time::default().after_ms(random.between(500, 3_000)), config))
 }
 
-/// In most of the clusters whose voters can change, somebody who changes them.
+/// In a cluster whose voters can change, somebody who changes them.
 pub(super) fn draw_voters(
     random: &mut Stream,
     machines: &[MachinePlan],
@@ -61,7 +62,7 @@ pub(super) fn draw_voters(
 ) -> Option<(Time, VoterConfig)> {
     let controllers: Vec<NodeId> =
         (0..machines.len()).filter(|node| machines[*node].format.is_some()).collect();
-    if controllers.is_empty() || !random.chance(850_000) {
+    if controllers.is_empty() {
         return None;
     }
     let id_of = |node: &NodeId| machines[*node].config.node_id;
@@ -113,7 +114,7 @@ pub(super) fn draw_carrier(
     Some((Time::default().after_ms(random.between(100, 2_000)), config))
 }
 
-/// In a share of the clusters, partitions are moved while the chaos lasts.
+/// In a cluster, partitions are moved while the chaos lasts.
 pub(super) fn draw_mover(
     random: &mut Stream,
     machines: &[MachinePlan],
@@ -122,7 +123,7 @@ pub(super) fn draw_mover(
 ) -> Option<MoverConfig> {
     let brokers = machines.iter().filter(|machine| machine.config.roles.broker);
     let brokers: Vec<BrokerId> = brokers.map(|machine| machine.config.node_id).collect();
-    if brokers.len() < 2 || !random.chance(300_000) {
+    if brokers.len() < 2 {
         return None;
     }
     let factors = topics.iter().flat_map(|topic| {

@@ -3,7 +3,8 @@
 use klamm_core::client::consumer::Assignor;
 use klamm_core::types::TopicPartition;
 
-use super::workload::{TopicPlan, start};
+use super::topics::TopicPlan;
+use super::workload::start;
 use super::{MachinePlan, topics};
 use crate::clients::examiner::ExaminerConfig;
 use crate::clients::worker::WorkerConfig;
@@ -17,7 +18,7 @@ pub(super) struct Pipelines {
     pub(super) examiner: (Time, ExaminerConfig),
 }
 
-/// In a share of the runs, a group that processes topics from which nothing is ever deleted, into a topic of its own behind
+/// A group that processes topics from which nothing is ever deleted, into a topic of its own behind
 /// all others.
 pub(super) fn draw(
     random: &mut Stream,
@@ -27,7 +28,7 @@ pub(super) fn draw(
     small_batch_bytes: u64,
 ) -> Option<Pipelines> {
     let is_kept = |topic: &TopicPlan| !topic.may_expire && !topic.is_compacted && !topic.is_transactional;
-    if !random.chance(400_000) || !topics.iter().any(is_kept) {
+    if !topics.iter().any(is_kept) {
         return None;
     }
     let (mut inputs, mut names, mut first) = (Vec::new(), Vec::new(), 0);

@@ -8,16 +8,13 @@ use crate::clock::Time;
 use crate::ledger::PartitionId;
 use crate::random::Stream;
 
-/// In a share of the runs, one or two, numbered in the ledger from `first` on.
+/// One or two, numbered in the ledger from `first` on.
 pub(super) fn draw(
     random: &mut Stream,
     first: usize,
     partitions: &[PartitionId],
     small_batch_bytes: u64,
 ) -> Vec<(Time, SenderConfig)> {
-    if !random.chance(400_000) {
-        return Vec::new();
-    }
     let small = |value: u64| u32::try_from(value).expect("small");
     let senders = (0..random.index(2) + 1).map(|number| {
         let idempotent = random.chance(700_000);
@@ -32,7 +29,7 @@ pub(super) fn draw(
             partitions: pick_some(random, partitions),
             filler_max: small(random.scaled(1, (small_batch_bytes / 2).min(4_000))),
             pause_ms_max: random.scaled(1, 200),
-            records: small(random.scaled(50, 2_000)),
+            records: small(random.scaled(50, 1_000)),
             flaw: None,
         };
         (start(random), config)

@@ -11,6 +11,7 @@ impl fmt::Display for Plan {
         let count = self.machines.len();
         let world = if count == 1 { "one machine".to_owned() } else { format!("{count} machines") };
         writeln!(f, "seed {seed}: {world}, {mix:?}, {chaos_ms} ms of chaos")?;
+        writeln!(f, "  focus: {}", self.focus.name)?;
         for (index, machine) in self.machines.iter().enumerate() {
             writeln!(f, "  n{index}  {}", machine_line(machine))?;
         }

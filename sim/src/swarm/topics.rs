@@ -6,15 +6,39 @@ use klamm_core::config::FlushPolicy;
 use klamm_core::sorted::SortedSet;
 
 use super::MachinePlan;
-use super::workload::TopicPlan;
 use crate::clients::admin::NewTopic;
 use crate::random::Stream;
 
-/// Topics with settings of their own.
-pub(super) fn draw_topics(random: &mut Stream, machines: &[MachinePlan]) -> Vec<TopicPlan> {
+/// A topic of the workload.
+#[derive(Clone, Debug)]
+pub(super) struct TopicPlan {
+    pub(super) new: NewTopic,
+    pub(super) policy: FlushPolicy,
+    pub(super) may_expire: bool,
+    /// `min.insync.replicas`.
+    pub(super) min_isr: usize,
+    /// `unclean.leader.election.enable`.
+    pub(super) wants_unclean: bool,
+    /// Only transactors write to it.
+    pub(super) is_transactional: bool,
+    /// `cleanup.policy` has `compact`.
+    pub(super) is_compacted: bool,
+    /// A pipeline reads it: nobody deletes its records.
+    pub(super) is_processed: bool,
+}
+
+impl TopicPlan {
+    fn set(&mut self, name: &'static str, value: String) {
+        self.new.configs.retain(|(other, _)| *other != name);
+        self.new.configs.push((name, value));
+    }
+}
+
+/// Topics with settings of their own, no more than `most`.
+pub(super) fn draw_topics(random: &mut Stream, machines: &[MachinePlan], most: u64) -> Vec<TopicPlan> {
     let brokers = machines.iter().filter(|machine| machine.config.roles.broker).count();
     let default_policy = machines[0].config.flush_policy;
-    let count = random.between(1, 3);
+    let count = random.between(1, most);
     (0..count).map(|number| draw_topic(random, number, brokers as u64, default_policy)).collect()
 }
 
@@ -78,9 +102,22 @@ pub(super) fn draw_topic(
     }
 }
 
-/// In a quarter of the cases, a topic is compacted. One whose records expire may lose whole segments as before.
-pub(super) fn draw_compaction(random: &mut Stream, topic: &mut TopicPlan) {
-    topic.is_compacted = random.chance(250_000);
+/// Records of a topic are kept for a second or so.
+pub(super) fn expire_soon(random: &mut Stream, topic: &mut TopicPlan) {
+    topic.may_expire = true;
+    topic.set("retention.ms", random.scaled(50, 2_000).to_string());
+}
+
+/// One replica is enough to commit, and any may lead when no other does.
+pub(super) fn allow_unclean(topic: &mut TopicPlan) {
+    (topic.min_isr, topic.wants_unclean) = (1, true);
+    topic.set("min.insync.replicas", "1".to_owned());
+    topic.set("unclean.leader.election.enable", "true".to_owned());
+}
+
+/// By `chance`, a topic is compacted. One whose records expire may lose whole segments as before.
+pub(super) fn draw_compaction(random: &mut Stream, topic: &mut TopicPlan, chance: u32) {
+    topic.is_compacted = random.chance(chance);
     let policy = if topic.may_expire { "compact,delete" } else { "compact" };
     let mut settings = vec![
         ("cleanup.policy", policy.to_owned()),

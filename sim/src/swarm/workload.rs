@@ -1,14 +1,16 @@
 //! The workload: topics, and the clients that use them.
 
-use klamm_core::config::{FlushPolicy, ReplicaSelector};
+use klamm_core::config::ReplicaSelector;
 use klamm_core::types::TopicPartition;
 
 use super::access::Access;
+use super::focus::{ClientKind, Focus};
 use super::logins::Guests;
 use super::pipelines::{self, Pipelines};
+use super::topics::TopicPlan;
 use super::{Cuts, MachinePlan, PROCESSED, Plan, TRANSACTIONS, copies, groups, operators, senders, topics};
 use crate::clients::SimClient;
-use crate::clients::admin::{Admin, AdminConfig, NewTopic};
+use crate::clients::admin::{Admin, AdminConfig};
 use crate::clients::bookkeeper::{Bookkeeper, BookkeeperConfig};
 use crate::clients::carrier::{Carrier, CarrierConfig};
 use crate::clients::committer::{Committer, CommitterConfig};
@@ -39,24 +41,6 @@ use crate::world::address::rack_of;
 /// No run lasts that long.
 const A_DAY_MS: u64 = 86_400_000;
 
-/// A topic of the workload.
-#[derive(Clone, Debug)]
-pub(super) struct TopicPlan {
-    pub(super) new: NewTopic,
-    pub(super) policy: FlushPolicy,
-    pub(super) may_expire: bool,
-    /// `min.insync.replicas`.
-    pub(super) min_isr: usize,
-    /// `unclean.leader.election.enable`.
-    pub(super) wants_unclean: bool,
-    /// Only transactors write to it.
-    pub(super) is_transactional: bool,
-    /// `cleanup.policy` has `compact`.
-    pub(super) is_compacted: bool,
-    /// A pipeline reads it: nobody deletes its records.
-    pub(super) is_processed: bool,
-}
-
 /// Topics and clients, each client with the time at which it starts.
 #[derive(Clone, Debug)]
 pub(super) struct Workload {
@@ -85,36 +69,35 @@ pub(super) struct Workload {
 impl Workload {
     pub(super) fn draw(
         seed: u64,
-        (machines, mix): (&[MachinePlan], Mix),
+        (machines, mix, focus): (&[MachinePlan], Mix, &Focus),
         small_batch_bytes: u64,
         chaos_ms: u64,
         cuts: &Cuts,
     ) -> Self {
-        let mut topics = topics::draw_topics(&mut Stream::new(seed, "topics"), machines);
+        let kinds = &mut Stream::new(seed, "kinds of clients");
+        let mut has = |kind| focus.has(kinds, kind);
+        let mut topics = topics::draw_topics(&mut Stream::new(seed, "topics"), machines, focus.limits.topics);
         let compaction = &mut Stream::new(seed, "compaction");
-        topics.iter_mut().for_each(|topic| topics::draw_compaction(compaction, topic));
-        let partitions_max = cuts.partitions.unwrap_or(u32::MAX);
+        for (number, topic) in (0..).zip(&mut topics) {
+            (focus.topic)(&mut Stream::numbered(seed, "focus of a topic", number), topic);
+            topics::draw_compaction(compaction, topic, focus.compaction);
+        }
+        let partitions_max = cuts.partitions.unwrap_or(u32::MAX).min(focus.limits.partitions);
         topics::leave_out(&mut topics, &cuts.topics, partitions_max);
         let random = &mut Stream::new(seed, "workload");
         let count = count_partitions(&topics);
         let partitions: Vec<PartitionId> = (0..count).collect();
-        let transactors = match cuts.topics.contains(&TRANSACTIONS) {
-            true => Vec::new(),
-            false => {
-                let random = &mut Stream::new(seed, "transactions");
-                draw_transactors(random, machines, count, partitions_max, &mut topics)
-            }
-        };
+        let transactors = when(has(ClientKind::Transactors) && !cuts.topics.contains(&TRANSACTIONS), || {
+            let random = &mut Stream::new(seed, "transactions");
+            draw_transactors(random, machines, count, partitions_max, &mut topics)
+        });
         if let Some(topic) = topics.iter_mut().find(|topic| topic.is_transactional) {
-            topics::draw_compaction(compaction, topic);
+            topics::draw_compaction(compaction, topic, focus.compaction);
         }
-        let pipelines = match cuts.topics.contains(&PROCESSED) {
-            true => None,
-            false => {
-                let random = &mut Stream::new(seed, "pipelines");
-                pipelines::draw(random, machines, &mut topics, partitions_max, small_batch_bytes)
-            }
-        };
+        let pipelines = when(has(ClientKind::Pipelines) && !cuts.topics.contains(&PROCESSED), || {
+            let random = &mut Stream::new(seed, "pipelines");
+            pipelines::draw(random, machines, &mut topics, partitions_max, small_batch_bytes)
+        });
         if mix == Mix::OneCopy {
             copies::secure_topics(&mut topics);
         }
@@ -130,15 +113,16 @@ impl Workload {
             pause_ms_max: random.scaled(20, 1_000),
             is_passed_on: machines.len() > 1,
         };
-        let producers = 0..random.between(1, 4);
+        let producers = 0..random.between(1, focus.limits.producers);
         let producers = producers.map(|number| {
             let config = draw_producer(random, number, &partitions, small_batch_bytes);
             (start(random), config)
         });
         let producers: Vec<_> = producers.collect();
-        let senders = &mut Stream::new(seed, "senders");
-        let senders = senders::draw(senders, producers.len(), &partitions, small_batch_bytes);
-        let readers = 0..random.between(1, 3);
+        let senders = when(has(ClientKind::Senders), || {
+            senders::draw(&mut Stream::new(seed, "senders"), producers.len(), &partitions, small_batch_bytes)
+        });
+        let readers = 0..random.between(1, focus.limits.readers);
         let racks = &mut Stream::new(seed, "client racks");
         let readers = readers.map(|number| {
             let (start, mut config) = (start(random), draw_reader(random, number, &partitions));
@@ -146,29 +130,52 @@ impl Workload {
             (start, config)
         });
         let readers = readers.collect();
-        let committers = 0..random.below(3);
+        let committers = 0..when(has(ClientKind::Committers), || random.between(1, 2));
         let committers = committers.map(|number| {
             let partitions = pick_some(random, &partitions);
             (start(random), CommitterConfig { number, partitions, pause_ms_max: random.scaled(10, 500) })
         });
-        let members = groups::draw_members(&mut Stream::new(seed, "members"), &partitions);
-        let mut consumers = groups::draw_consumers(&mut Stream::new(seed, "consumers"), machines, &topics);
-        let changing = &mut Stream::new(seed, "changing consumers");
-        consumers.extend(groups::draw_changing(changing, machines, &topics, consumers.len() as u64));
-        let streams = &mut Stream::new(seed, "streams groups");
-        consumers.extend(groups::draw_streams(streams, machines, &topics, consumers.len() as u64));
-        let sharers = groups::draw_sharers(&mut Stream::new(seed, "sharers"), machines, &topics);
-        let mut operator =
-            operators::draw_operator(&mut Stream::new(seed, "operator plan"), machines, &topics);
+        let stream = |name| Stream::new(seed, name);
+        let members = when(has(ClientKind::ClassicGroups), || {
+            groups::draw_members(&mut stream("members"), &partitions)
+        });
+        let mut consumers = when(has(ClientKind::ConsumerGroups), || {
+            groups::draw_consumers(&mut stream("consumers"), machines, &topics)
+        });
+        if has(ClientKind::ChangingGroup) {
+            let first = consumers.len() as u64;
+            consumers.extend(groups::draw_changing(
+                &mut stream("changing consumers"),
+                machines,
+                &topics,
+                first,
+            ));
+        }
+        if has(ClientKind::StreamsGroup) {
+            let first = consumers.len() as u64;
+            consumers.extend(groups::draw_streams(&mut stream("streams groups"), machines, &topics, first));
+        }
+        let sharers = when(has(ClientKind::ShareGroups), || {
+            groups::draw_sharers(&mut stream("sharers"), machines, &topics)
+        });
+        let mut operator = when(has(ClientKind::Operator), || {
+            operators::draw_operator(&mut stream("operator plan"), machines, &topics)
+        });
         if let Some((_, operator)) = operator.as_mut().filter(|_| mix == Mix::OneCopy) {
             operator.min_isr_least = copies::MIN_ISR as u64;
         }
-        let voters = operators::draw_voters(&mut Stream::new(seed, "voter changes"), machines, chaos_ms);
-        let juggler = operators::draw_juggler(&mut Stream::new(seed, "juggler plan"), machines, chaos_ms);
-        let mover = operators::draw_mover(&mut Stream::new(seed, "moves"), machines, &topics, chaos_ms);
-        let carrier =
-            operators::draw_carrier(&mut Stream::new(seed, "carrier plan"), machines, &topics, chaos_ms);
-        let bookkeeper = draw_bookkeeper(&mut Stream::new(seed, "bookkeeper plan"), &partitions);
+        let voters = when(has(ClientKind::VoterOperator), || {
+            operators::draw_voters(&mut stream("voter changes"), machines, chaos_ms)
+        });
+        let juggler = when(has(ClientKind::Juggler), || {
+            operators::draw_juggler(&mut stream("juggler plan"), machines, chaos_ms)
+        });
+        let mover = when(has(ClientKind::Mover), || {
+            operators::draw_mover(&mut stream("moves"), machines, &topics, chaos_ms)
+        });
+        let carrier = operators::draw_carrier(&mut stream("carrier plan"), machines, &topics, chaos_ms);
+        let bookkeeper =
+            has(ClientKind::Bookkeeper).then(|| draw_bookkeeper(&mut stream("bookkeeper plan"), &partitions));
         Self {
             committers: committers.collect(),
             topics,
@@ -191,13 +198,26 @@ impl Workload {
             access: None,
         }
     }
-}
 
-impl Workload {
-    /// Nobody sends more records, or begins more transactions.
-    pub(super) fn limit(&mut self, most: u32) {
+    /// Producers send few records at a time, and so for longer. Some end early: what they have written last stays the newest.
+    pub(super) fn spread_records(&mut self, random: &mut Stream) {
+        for (_, config) in &mut self.producers {
+            config.batch_records_max = config.batch_records_max.min(3);
+            config.pause_ms_max = random.scaled(20, 200);
+            config.records = u32::try_from(random.mostly_large(15, 500)).expect("small");
+        }
+        self.senders.iter_mut().for_each(|(_, config)| config.pause_ms_max = random.scaled(30, 300));
+    }
+
+    /// No producer sends more records.
+    pub(super) fn limit_producers(&mut self, most: u32) {
         self.producers.iter_mut().for_each(|(_, config)| config.records = config.records.min(most));
         self.senders.iter_mut().for_each(|(_, config)| config.records = config.records.min(most));
+    }
+
+    /// Nobody sends more records, or begins more transactions.
+    pub(super) fn limit(&mut self, most: u32) {
+        self.limit_producers(most);
         self.transactors
             .iter_mut()
             .for_each(|(_, config)| config.transactions = config.transactions.min(most));
@@ -359,6 +379,11 @@ impl Plan {
     }
 }
 
+/// What is drawn if it is wanted, and else nothing.
+fn when<T: Default>(is_wanted: bool, draw: impl FnOnce() -> T) -> T {
+    is_wanted.then(draw).unwrap_or_default()
+}
+
 /// Whether clients may delete records of a partition: not where compaction alone decides what goes.
 fn may_delete(topics: &[TopicPlan], partition: PartitionId) -> bool {
     let topics = topics.iter().flat_map(|topic| (0..topic.new.partitions).map(move |_| topic));
@@ -385,7 +410,7 @@ pub(super) fn pick_some(random: &mut Stream, partitions: &[PartitionId]) -> Vec<
     some
 }
 
-/// In a share of the runs, a topic of its own behind all others, and who writes transactions to it.
+/// A topic of its own behind all others, and who writes transactions to it.
 fn draw_transactors(
     random: &mut Stream,
     machines: &[MachinePlan],
@@ -393,9 +418,6 @@ fn draw_transactors(
     partitions_max: u32,
     topics: &mut Vec<TopicPlan>,
 ) -> Vec<(Time, TransactorConfig)> {
-    if !random.chance(500_000) {
-        return Vec::new();
-    }
     let brokers = machines.iter().filter(|machine| machine.config.roles.broker).count() as u64;
     let factor = if random.chance(700_000) { brokers.min(3) } else { random.between(1, brokers.min(5)) };
     let partitions = random.between(1, 3).min(partitions_max.into());
@@ -415,16 +437,14 @@ fn draw_transactors(
     transactors.collect()
 }
 
-/// In a share of the runs, somebody who commits the offsets of a partition in transactions.
-fn draw_bookkeeper(random: &mut Stream, partitions: &[PartitionId]) -> Option<(Time, BookkeeperConfig)> {
-    random.chance(150_000).then(|| {
-        let config = BookkeeperConfig {
-            partition: *random.pick(partitions),
-            timeout_ms: i32::try_from(random.scaled(3_000, 60_000)).expect("small"),
-            pause_ms_max: random.scaled(1, 300),
-        };
-        (start(random), config)
-    })
+/// Somebody who commits the offsets of a partition in transactions.
+fn draw_bookkeeper(random: &mut Stream, partitions: &[PartitionId]) -> (Time, BookkeeperConfig) {
+    let config = BookkeeperConfig {
+        partition: *random.pick(partitions),
+        timeout_ms: i32::try_from(random.scaled(3_000, 60_000)).expect("small"),
+        pause_ms_max: random.scaled(1, 300),
+    };
+    (start(random), config)
 }
 
 fn draw_producer(
@@ -448,7 +468,7 @@ fn draw_producer(
         batch_records_max: u32::try_from(random.between(1, batch_records_max)).expect("small"),
         filler_max: u32::try_from(filler_max).expect("small"),
         pause_ms_max: random.scaled(1, 200),
-        records: u32::try_from(random.scaled(50, 3_000)).expect("small"),
+        records: u32::try_from(random.scaled(50, 1_599)).expect("small"),
     }
 }
 
