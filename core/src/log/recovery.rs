@@ -149,7 +149,7 @@ pub(super) struct Loader {
     cut: Option<Cut>,
     /// The first segment that is there under the name of a deleted one.
     first_deleted: Option<Offset>,
-    /// Files that have lost their `.log` while others of their segment are there.
+    /// Segments that have lost their `.log`, or all that was in it, while other files of theirs are there.
     orphans: SortedSet<Offset>,
     aside: quarantine::Progress,
 }
@@ -328,6 +328,11 @@ impl Log {
         }
         for segment in segments.values_mut() {
             segment.has_txn_index = loader.indexes.contains_key(&(segment.base, Suffix::TxnIndex));
+            // Compaction may empty a segment, and empties its indexes with it.
+            let times = loader.indexes.get(&(segment.base, Suffix::TimeIndex));
+            if segment.size == 0 && times.is_some_and(|length| *length > 0) {
+                loader.orphans.insert(segment.base);
+            }
         }
         self.segments = segments.into_values().collect();
         self.read_small_files(cx, small)

@@ -225,20 +225,27 @@ impl File {
             return false;
         }
         let (mut index, mask) = (random.index(self.durable.len()), 1 << random.below(8));
-        let mut start = 0;
-        while let Some(length) = self.durable.get(start + 8..start + 12) {
-            let end = start + 12 + u32::from_be_bytes(length.try_into().expect("four bytes")) as usize;
-            if index < end {
-                let is_untold = (12..16).contains(&(index - start)) || (is_compacted && index - start < 8);
-                if is_untold && start + 17 < self.durable.len() {
-                    index = start + 17;
-                }
-                break;
+        if let Some(start) = self.batch_at(index) {
+            let is_untold = (12..16).contains(&(index - start)) || (is_compacted && index - start < 8);
+            if is_untold && start + 17 < self.durable.len() {
+                index = start + 17;
             }
-            start = end;
         }
         self.turn_over(index, mask);
         true
+    }
+
+    /// Where the batch begins that a byte of a segment belongs to.
+    fn batch_at(&self, index: usize) -> Option<usize> {
+        let mut start = 0;
+        loop {
+            let length = self.durable.get(start + 8..start + 12)?;
+            let end = start + 12 + u32::from_be_bytes(length.try_into().expect("four bytes")) as usize;
+            if index < end {
+                return Some(start);
+            }
+            start = end;
+        }
     }
 
     /// Turns over one bit in the middle of the durable content. Returns whether there was one.
@@ -271,11 +278,16 @@ impl File {
     }
 
     /// Takes a part off the end, on the disk and in the page cache. Returns whether there was one. Nothing waits to be written.
-    pub(crate) fn shorten(&mut self, random: &mut Stream) -> bool {
+    ///
+    /// A compacted segment is not cut between two batches: the contract says that nothing tells that from compaction.
+    pub(crate) fn shorten(&mut self, random: &mut Stream, is_compacted: bool) -> bool {
         if self.durable.is_empty() {
             return false;
         }
-        let length = random.index(self.durable.len());
+        let mut length = random.index(self.durable.len());
+        if is_compacted && length > 0 && self.batch_at(length) == Some(length) {
+            length -= 1;
+        }
         self.durable.truncate(length);
         self.cached.truncate(length);
         self.stale.retain(|sector| sector * SECTOR < length);

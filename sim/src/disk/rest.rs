@@ -124,7 +124,7 @@ impl Disk {
         let hit = match harm {
             Harm::Rot => file.rot_in_batches(random, is_compacted),
             Harm::Unreadable => file.lose_sector(random),
-            Harm::Shorter => file.shorten(random),
+            Harm::Shorter => file.shorten(random, is_compacted),
             Harm::Gone => self.tree.lose(path).is_ok(),
         };
         self.counters.damaged_at_rest += u64::from(hit);

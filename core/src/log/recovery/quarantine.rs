@@ -72,7 +72,7 @@ impl Log {
         self.files.damaged(self.log_end_offset)
     }
 
-    /// The segment in front of one whose `.log` file is gone while others of its files are there.
+    /// The segment in front of one whose `.log` file is gone or emptied while others of its files are there.
     pub(super) fn before_lost_segment(&mut self) -> Option<usize> {
         let (first, last) = (self.segments.front()?.base, self.active_segment().base);
         let lost = self.lost_segment(first..last)?;
@@ -196,6 +196,21 @@ mod tests {
             let mut log = h.open(synced_to(120));
             assert_eq!(log.lost(), Some(Lost { log_end_offset: pair[1], synced_end: 120 }));
             assert_eq!(read_all(&mut h, &mut log, 0), expected[..usize::try_from(pair[1]).expect("small")]);
+        }
+    }
+
+    /// Goal: the same of a segment whose file is there and empty.
+    #[test]
+    fn a_segment_with_an_emptied_file_is_missed() {
+        let (image, bases, expected) = crashed();
+        for base in &bases[1..bases.len() - 1] {
+            let mut h = on(&image.disk);
+            h.disk.content_mut(&alloc::format!("{base:020}.log")).clear();
+            let missing = Path::new(0, alloc::format!("{}/{MISSING_FILE}", Harness::name().partition));
+            h.disk.run_steps(&DiskStep::replace(&missing, vec![Bytes::from_static(b"120\n120\n")]));
+            let mut log = h.open(synced_to(120));
+            assert_eq!(log.lost(), Some(Lost { log_end_offset: *base, synced_end: 120 }));
+            assert_eq!(read_all(&mut h, &mut log, 0), expected[..usize::try_from(*base).expect("small")]);
         }
     }
 
