@@ -322,6 +322,11 @@ impl Node {
             return log.forget_epochs_from(cx, end);
         }
         let start = log.log_start_offset().max(leader_start);
+        if end == start && end == log.log_start_offset() {
+            // All of it is of another history, so nothing goes that others count on: the replica stays in sync.
+            partition.reset_to(cx, start);
+            return self.lower_recovery_point(now, fx, id);
+        }
         // Compaction has taken records because of others that would go now: the leader has them.
         let is_torn = end < log.superseded_end() && !cx.config.has_flaw(Flaw::CutBelowCompaction);
         if end < log.log_start_offset() || end <= leader_start || is_torn {
