@@ -124,6 +124,16 @@ impl Node {
         open.or_else(|| self.offline.replicas.get(&id).copied().flatten())
     }
 
+    /// Whether the controller believes a replica in a directory that it has left, whole. It hears of that first, and then that the
+    /// directory has failed: else it would take the replica for a new one.
+    pub(crate) fn has_left_untold(&self, dir: DirIndex) -> bool {
+        let Some(directory) = self.directories[usize::from(dir)].id() else { return false };
+        self.assignments.untold.iter().any(|id| {
+            let has_left = self.directory_here(*id).is_some_and(|here| here != dir);
+            has_left && self.known_directory(*id) == directory && !self.assignments.is_troubled(*id)
+        })
+    }
+
     /// Looks whether the controller knows where a replica lies, and what it has lost; if not, it is told with the next request.
     pub(crate) fn compare_directory(&mut self, id: TopicIdPartition) -> bool {
         let here = self.directory_here(id).and_then(|dir| self.directories[usize::from(dir)].id());

@@ -180,7 +180,9 @@ impl Node {
             offline_log_dirs: self
                 .directories
                 .iter()
-                .filter(|it| !it.is_online() && !self.moves.leaves(it.index))
+                .filter(|it| {
+                    !it.is_online() && !self.moves.leaves(it.index) && !self.has_left_untold(it.index)
+                })
                 .filter_map(Directory::id)
                 .collect(),
             ..BrokerHeartbeatRequest::default()
