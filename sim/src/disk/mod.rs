@@ -21,7 +21,7 @@ use klamm_core::sorted::SortedMap;
 pub use fault::{DiskCounters, DiskFaults, Latency, Span};
 pub use file::SECTOR;
 pub use rest::DiskImage;
-pub(crate) use rest::Harm;
+pub(crate) use rest::{Harm, LogAtRest};
 
 use crate::clock::Time;
 use crate::random::Stream;

@@ -8,7 +8,7 @@ use super::{Blow, FaultKind, Mix, pick_by_kind};
 use klamm_core::types::{METADATA_TOPIC, TopicPartition};
 
 use crate::coverage::Point;
-use crate::disk::Harm;
+use crate::disk::{Harm, LogAtRest};
 use crate::network::NodeId;
 use crate::random::Stream;
 use crate::world::{Event, World};
@@ -36,7 +36,7 @@ pub(super) fn harm(world: &mut World, random: &mut Stream, harm: Harm) -> Option
     let mut harmed = Vec::new();
     for _ in 0..random.scaled(1, 4) {
         let mut logs = world.machines[node].disk.logs_at_rest();
-        logs.retain(|log| has_others(world, node, &log.name));
+        logs.retain(|log| has_others(world, node, &log.name) && !is_unseen_by_voter(world, node, log));
         let is_internal = |place: usize| logs[place].name.topic.starts_with("__");
         let places = (0..logs.len()).map(|place| (is_internal(place), place)).collect();
         let Some((_, place)) = pick_by_kind(random, places) else { break };
@@ -70,6 +70,13 @@ fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
     let state = newest.partition(topic.partition(name.partition));
     let id = world.machines[victim].config.node_id;
     state.is_some_and(|state| state.isr.iter().chain(&state.elr).any(|other| *other != id))
+}
+
+/// Whether damage to a voter's metadata log might look like a torn end. The contract excuses what is lost then, and with lost
+/// metadata nothing is left to check.
+fn is_unseen_by_voter(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
+    let is_voter = &*log.name.topic == METADATA_TOPIC && world.machines[victim].config.roles.controller;
+    is_voter && world.replicas.log_named(victim, &log.name).is_none_or(|held| held.synced_end > log.vouched)
 }
 
 /// The victim, if it is no controller: a voter that forgets its votes is another matter than a copy that is damaged.
