@@ -40,6 +40,7 @@ const MENDED: &[(u64, &str)] = &[
         1697,
         "the marks beside the records a log began anew with were forgotten, and a deletion waited for them without end",
     ),
+    (1876, "a replica had moved out of a directory that failed, and was taken for a new one"),
     (2469, "figures of one leader were held against what was read from the one before"),
     (2959, "an answer of a group that had expired was taken for one of the next group of its name"),
     (
@@ -92,6 +93,16 @@ const MENDED: &[(u64, &str)] = &[
     (79_374, "replicas were compacted, and part of what others had was legally lost"),
     (89_503, "compaction read a file that had been cut again and again"),
     (91_150, "a core had to serve a partition, one of whose replicas was elsewhere and had never had a log"),
+    (1_005_775, "a segment of a compacted log was emptied, and the gap taken for compaction"),
+    (1_015_799, "an operator wanted a leader for a topic that was deleted meanwhile"),
+    (1_017_021, "an older offset was back after a legal loss, and taken for as young as the lost one"),
+    (1_028_667, "an answer showed a ghost commit, and came when a newer generation had made it forgotten"),
+    (1_037_121, "followers that were cut to their start left the ISR, and the leader lost its disk"),
+    (
+        1_043_240,
+        "a leader heard of its election after a later unclean one, and promised from its own short log",
+    ),
+    (1_043_334, "a replica was moved away and back, and held to the log start of the one before"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

@@ -52,6 +52,10 @@ impl Marks {
                 if log_start_offset == log_end_offset {
                     self.high_watermarks.remove(partition);
                 }
+                // A replica that was moved away and back is another log.
+                if *log_end_offset == 0 {
+                    self.log_starts.remove(partition);
+                }
                 self.loaded.insert(partition.clone(), *log_end_offset);
                 return;
             }

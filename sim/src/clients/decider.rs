@@ -48,11 +48,14 @@ impl Decider {
         }
     }
 
-    /// Whoever has a leader now needs no decision any more.
+    /// Whoever has a leader now, or is deleted, needs no decision any more.
     fn on_answer(&mut self, answer: &ElectLeadersResponse) {
         for topic in &answer.replica_election_results {
             for partition in &topic.partition_result {
-                if matches!(partition.error_code, ErrorCode::NONE | ErrorCode::ELECTION_NOT_NEEDED) {
+                if matches!(
+                    partition.error_code,
+                    ErrorCode::NONE | ErrorCode::ELECTION_NOT_NEEDED | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+                ) {
                     let is_it = |it: &TopicPartition| {
                         it.topic == topic.topic && it.partition == partition.partition_id
                     };

@@ -273,15 +273,17 @@ impl Member {
         ledger: &mut Ledger,
     ) {
         let has_just_joined = matches!(self.step, Step::Read);
+        // An answer that comes when a newer generation has begun may show a ghost commit that is forgotten by now.
+        let owned = if groups::is_newest(ledger, &self.me) { &self.owned[..] } else { &[] };
         let read = offsets::read_back(
             &self.me.group,
-            &self.owned,
+            owned,
             before,
             answer,
             (now, stamp),
             ledger,
             |ledger, partition, _| {
-                if has_just_joined && groups::is_newest(ledger, &self.me) {
+                if has_just_joined {
                     // What was given up in generations before is executed by now, or refused.
                     let facts = ledger.commits.entry((self.me.group.clone(), partition)).or_default();
                     facts.given_up.retain(|_, it| it.generation >= self.me.generation);

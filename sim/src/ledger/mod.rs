@@ -372,7 +372,8 @@ impl Ledger {
         }
         let facts = self.commits.entry((group.clone(), partition)).or_default();
         facts.confirmed = offset;
-        facts.since = facts.first_asked.get(&offset).copied().unwrap_or(facts.since);
+        // An older offset is back where newer ones were legally lost: its age is not known any more.
+        facts.since = facts.first_asked.get(&offset).copied().unwrap_or_default();
         facts.first_asked.retain(|asked, _| *asked >= offset);
     }
 

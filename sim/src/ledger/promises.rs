@@ -76,6 +76,15 @@ impl super::PartitionFacts {
         self.elections.iter().any(|past| past.begun > before && past.end <= offset)
     }
 
+    /// Whether the leader of an epoch has begun to lead only behind a later unclean election. Its log may part from that one's
+    /// anywhere.
+    fn was_overtaken(&self, epoch: LeaderEpoch) -> bool {
+        let is_later = |past: &Past| past.epoch > epoch && matches!(past.lost, Some((_, Excuse::Unclean)));
+        epoch >= 0
+            && self.elections.iter().all(|past| past.epoch != epoch)
+            && self.elections.iter().any(is_later)
+    }
+
     /// The lowest offset from which on records were ever legally lost, and with them what was known of their producers.
     pub(crate) fn lost_from(&self) -> Option<Offset> {
         let lost = self.elections.iter().flat_map(|past| past.lost.into_iter().chain(past.own_lost));
@@ -231,6 +240,7 @@ impl Ledger {
         // A leader of an older epoch goes on promising until it hears of its successors: they count, too.
         let first = if missing { 0 } else { since };
         let excuse = facts.elections[first..].iter().rev().find_map(|past| past.excuse(offset, promise));
+        let excuse = excuse.or_else(|| facts.was_overtaken(promise.epoch).then_some(Excuse::Unclean));
         if excuse.is_none() {
             let object = format!("{} offset {offset}", facts.name);
             let sentence = format!("{} was promised ({promise:?}) and no leader has it", promise.id);
