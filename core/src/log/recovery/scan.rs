@@ -253,7 +253,10 @@ impl Log {
         let scan = self.loader().scan.as_mut().expect("the log must be reading a segment");
         let (mode, place) = (scan.mode, scan.segment);
         let mut index = core::mem::take(&mut scan.index);
-        if mode != Mode::Tail && place + 1 < self.segments.len() {
+        // Only the indexes of an emptied segment show that it had records: the next load has to find them, too.
+        let base = self.segments[place].base;
+        let is_emptied = self.loader().orphans.contains(&base);
+        if mode != Mode::Tail && place + 1 < self.segments.len() && !is_emptied {
             let segment = &self.segments[place];
             index.cover_time(segment.newest());
             let (offsets, times) = index.files();
