@@ -103,6 +103,7 @@ const MENDED: &[(u64, &str)] = &[
         "a leader heard of its election after a later unclean one, and promised from its own short log",
     ),
     (1_043_334, "a replica was moved away and back, and held to the log start of the one before"),
+    (2_001_243, "a copy that had just been begun was held to what compaction must keep"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

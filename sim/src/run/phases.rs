@@ -269,8 +269,10 @@ fn judge_copies(world: &World) -> Result<(), Violation> {
     for (truth, partition) in workload.filter(|(_, it)| world.ledger.partitions[*it].is_compacted) {
         let name = truth.name.to_string();
         // One that has just got its last records may still be writing them (small world 44243), and files that are being replaced are
-        // not all there (27563).
-        let is_whole = |log: &ReplicaLog| log.opened && log.written_end == log.end && !log.is_replaced;
+        // not all there (27563). A move that was asked for long ago may have begun a new copy just now (2001243).
+        let is_whole = |log: &ReplicaLog| {
+            log.opened && log.written_end == log.end && log.end >= truth.committed_end && !log.is_replaced
+        };
         for (node, log) in truth.logs().filter(|(_, log)| is_whole(log)) {
             let bounds = (log.start, log.end);
             let segments = world.machines[node].disk.segments(log.dir, &name).collect();
