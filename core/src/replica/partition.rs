@@ -176,6 +176,11 @@ impl Partition {
         self.log.is_open() && !self.is_unplaced
     }
 
+    /// Whether the log was closed to move, and is not used again yet. Changes of the partition's state wait meanwhile.
+    fn is_between_directories(&self) -> bool {
+        self.log.is_away() || self.is_unplaced
+    }
+
     /// The leader's state, if this node leads.
     pub(crate) fn leader(&self) -> Option<&Leader> {
         match &self.role {
@@ -461,6 +466,10 @@ impl Partition {
     /// Exclusive, in records. Never decreases. Returns whether it moved.
     pub(crate) fn maybe_advance_high_watermark(&mut self, cx: &mut Cx<'_>) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
+        if self.is_between_directories() {
+            // An old ISR could satisfy a new `min.insync.replicas` when somebody else leads already.
+            return false;
+        }
         let stable_end = self.log.stable_end(cx.config).max(self.log.log_start_offset());
         let Some(end) = leader.committed_end(cx, stable_end, self.config.min_insync_replicas) else {
             return false;
@@ -593,7 +602,7 @@ impl Partition {
     /// Takes the produces whose offsets are where they must be.
     pub(crate) fn take_acknowledged(&mut self, config: &Config) -> Vec<Ticket> {
         let mut ready = Vec::new();
-        if self.leader().is_some() && (self.log.is_away() || self.is_unplaced) {
+        if self.leader().is_some() && self.is_between_directories() {
             return ready; // It leads again in a moment.
         }
         take_up_to(&mut self.committed_waiters, self.high_watermark, &mut ready);
