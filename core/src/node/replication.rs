@@ -231,6 +231,9 @@ impl Node {
             && !ready
             && self.env.config.has_flaw(Flaw::StaleFetchResponseApplied);
         if !ready && !stale_is_taken {
+            if data.error_code.is_none() {
+                self.fetchers.get_mut(&leader).expect("the leader that answered has a fetcher").on_ignored();
+            }
             return;
         }
         let backoff_ms_max = self.env.config.replica_fetch_backoff_ms;

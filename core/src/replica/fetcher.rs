@@ -76,6 +76,7 @@ pub(crate) struct Fetcher {
     /// The next request looks at these: what is to be said of them may have changed, or they rest, or are not in sync.
     unsettled: SortedSet<TopicIdPartition>,
     session_id: i32,
+    /// 0 if the next request begins a session, and ends the one before.
     session_epoch: i32,
     /// What the leader believes, by partition.
     session: SortedMap<TopicIdPartition, Position>,
@@ -165,7 +166,7 @@ impl Fetcher {
             return None;
         }
         (self.retry_at, self.retry_throttled_at) = (None, None);
-        let full = self.session_id == 0;
+        let full = self.session_epoch == 0;
         if full {
             self.unsettled = self.partitions.keys().copied().collect();
         }
@@ -280,6 +281,11 @@ impl Fetcher {
         }
     }
 
+    /// Part of an answer was not taken in. A leader tells its marks once in a session, so the next request begins another one.
+    pub(crate) fn on_ignored(&mut self) {
+        self.session_epoch = 0;
+    }
+
     /// The answer is lost, and with it what the leader believes.
     pub(crate) fn on_lost(&mut self, now: Timestamp, backoff_ms_max: i64) {
         self.is_fetching = false;
@@ -377,6 +383,23 @@ mod tests {
         assert_eq!(fetcher.asked(id(1)), None);
         [2, 3].into_iter().for_each(|partition| assert!(!fetcher.is_idle() && fetcher.remove(id(partition))));
         assert!(fetcher.is_idle());
+    }
+
+    /// Goal: marks that were not taken in are asked for again, and the leader does not keep the old session. Source: a follower that was
+    /// moving to another directory when its leader told it, and for which `DeleteRecords` then waited for ever.
+    #[test]
+    fn after_an_ignored_answer_the_session_begins_anew() {
+        let (config, now) = (Config::default(), Timestamp(1));
+        let mut fetcher = Fetcher::default();
+        fetcher.add(id(1));
+        fetcher.next_request(now, &config, 7, |_, _| at(5)).expect("the first");
+        assert!(fetcher.on_answer(now, ErrorCode::NONE, 99, 10));
+        fetcher.on_ignored();
+        let request = fetcher.next_request(now, &config, 7, |_, _| at(5)).expect("anew");
+        assert_eq!((request.session_id, request.session_epoch, sent(&request)), (99, 0, vec![(1, 5)]));
+        assert!(fetcher.on_answer(now, ErrorCode::NONE, 100, 10));
+        let request = fetcher.next_request(now, &config, 7, |_, _| at(5)).expect("on");
+        assert_eq!((request.session_id, request.session_epoch, sent(&request)), (100, 1, vec![]));
     }
 
     /// Goal: a request costs what has changed. Method: of three partitions in sync only the one that is touched is looked at.
