@@ -147,8 +147,8 @@ pub(super) struct Loader {
     /// Producers at the start of the last segment that recovery has entered.
     entered: Option<(Offset, Bytes)>,
     cut: Option<Cut>,
-    /// The first segment that is there under the name of a deleted one.
-    first_deleted: Option<Offset>,
+    /// The segments that are there under the names of deleted ones.
+    deleted: SortedSet<Offset>,
     /// Segments that have lost their `.log`, or all that was in it, while other files of theirs are there.
     orphans: SortedSet<Offset>,
     aside: quarantine::Progress,
@@ -188,7 +188,7 @@ impl Loader {
             newest_epoch: -1,
             entered: None,
             cut: None,
-            first_deleted: None,
+            deleted: SortedSet::new(),
             orphans: SortedSet::new(),
             aside: quarantine::Progress::default(),
         }
@@ -314,8 +314,7 @@ impl Log {
                 None if [".deleted", ".cleaned", ".tmp"].iter().any(|end| name.ends_with(end)) => {
                     let deleted = name.strip_suffix(".deleted").and_then(parse_name);
                     if let Some((base, Suffix::Log)) = deleted {
-                        let first = loader.first_deleted.unwrap_or(base);
-                        loader.first_deleted = Some(first.min(base));
+                        loader.deleted.insert(base);
                     }
                     loader.rubbish.push(files.file(&name));
                 }

@@ -95,13 +95,16 @@ impl Log {
     ///
     /// Whoever deletes has raised the start of the first epoch before, on the disk, too, and who empties a log has removed the epochs. A
     /// disk without room for the epochs still shows the segments that were deleted, under their new names. Those that compaction has
-    /// merged into an older one show, too, and say nothing of that one.
+    /// merged into an older one show, too, and say nothing of that one. Nor do they say anything of later segments whose indexes are left.
     pub(super) fn lost_beginning(&self, opening: &Opening) -> Option<Offset> {
         let first = self.epochs.entries().first()?.start_offset;
         let start = first.max(opening.log_start_offset.unwrap_or(0));
         let Phase::Loading(loader) = &self.phase else { return None };
-        let is_deleted = loader.first_deleted.is_some_and(|base| base <= start);
-        let is_gone = start < self.segments.front()?.base && !is_deleted;
+        let oldest = self.segments.front()?.base;
+        let mut orphans = loader.orphans.range(..oldest);
+        let is_deleted = loader.deleted.first().is_some_and(|base| *base <= start)
+            && orphans.all(|orphan| loader.deleted.range(*orphan..oldest).next().is_some());
+        let is_gone = start < oldest && !is_deleted;
         (is_gone && opening.truncate_to.is_none()).then_some(start)
     }
 
@@ -271,6 +274,21 @@ mod tests {
             (log.log_end_offset(), log.lost()),
             (0, Some(Lost { log_end_offset: 0, synced_end: 120 }))
         );
+    }
+
+    /// Goal: files of deleted segments, which stay for a minute, do not explain that the segment behind them is gone.
+    #[test]
+    fn a_beginning_that_is_lost_after_a_deletion_is_missed() {
+        let (mut h, bases, _) = crashed();
+        let path = |base: Offset, end: &str| {
+            Path::new(0, alloc::format!("{}/{base:020}{end}", Harness::name().partition))
+        };
+        h.disk.run_steps(&[
+            DiskStep::Rename { from: path(bases[0], ".log"), to: path(bases[0], ".log.deleted") },
+            DiskStep::Remove { path: path(bases[1], ".log") },
+        ]);
+        let log = h.open(Opening { log_start_offset: Some(bases[1]), ..synced_to(120) });
+        assert_eq!(log.lost(), Some(Lost { log_end_offset: bases[1], synced_end: 120 }));
     }
 
     /// Goal: a power loss while something is set aside loses nothing of it, and the next start misses the same. Method: the power
