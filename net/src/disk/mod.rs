@@ -2,7 +2,8 @@
 //!
 //! A write into the page cache on an idle lane is done at once by whoever emits it, so that an
 //! acknowledgement under `written` needs no second thread. Everything that may wait for the device (reads,
-//! syncs, changes of names) goes to the disk threads, as do the computations of the node.
+//! syncs, changes of names) goes to the disk threads, as do the computations of the node. Those of compaction have a thread of
+//! their own.
 
 mod executor;
 mod lanes;
@@ -60,6 +61,8 @@ struct Shared<P: Platform> {
 struct Queue<P: Platform> {
     lanes: Lanes,
     ready: Ready<Work<P>>,
+    /// The way to the thread that [compacts](Disk::compact), if there is one.
+    cleaner: Option<mpsc::Sender<Job>>,
     closed: bool,
 }
 
@@ -119,6 +122,7 @@ impl<P: Platform> Disk<P> {
             queue: P::Lock::new(Queue {
                 lanes: Lanes::default(),
                 ready: Ready::new(limits.disk_threads),
+                cleaner: None,
                 closed: false,
             }),
             ready: Notify::new(),
@@ -194,7 +198,16 @@ impl<P: Platform> Disk<P> {
 
     /// Takes a computation in.
     pub fn compute(&self, job: Job) {
-        self.shared.lock().push(Work::Job(job));
+        let mut queue = self.shared.lock();
+        if matches!(job, Job::Compact { .. })
+            && let Some(Ok(place)) = queue.cleaner.clone().map(mpsc::Sender::try_reserve_owned)
+        {
+            drop(queue);
+            place.send(job);
+            return;
+        }
+        queue.push(Work::Job(job));
+        drop(queue);
         self.shared.ready.notify_one();
     }
 
@@ -208,7 +221,9 @@ impl<P: Platform> Disk<P> {
         let mut queue = self.shared.lock();
         queue.closed = true;
         queue.ready.clear();
+        let cleaner = queue.cleaner.take();
         drop(queue);
+        drop(cleaner);
         // Threads that are busy just now look before they wait.
         self.shared.ready.notify_waiters();
     }
@@ -246,6 +261,24 @@ impl<P: Platform> Disk<P> {
             }
             if inputs.send(Arrival::Input(input)).await.is_err() {
                 return;
+            }
+        }
+    }
+
+    /// The work of one more thread: does the jobs of compaction from now on, until the disk is closed.
+    ///
+    /// They replace the tables of keys again and again, and allocators keep what is freed for the thread that allocated it. Spread over
+    /// all threads, they would take `log.cleaner.dedupe.buffer.size` several times.
+    pub(crate) fn compact(&self, inputs: mpsc::Sender<Arrival>) -> impl Future<Output = ()> + use<P> {
+        // One log is compacted at a time, by one job after the other.
+        let (cleaner, mut jobs) = mpsc::channel::<Job>(1);
+        self.shared.lock().cleaner = Some(cleaner);
+        async move {
+            while let Some(job) = jobs.recv().await {
+                let done = job.run();
+                if inputs.send(Arrival::Input(Input::Job(job, done))).await.is_err() {
+                    return;
+                }
             }
         }
     }

@@ -61,15 +61,13 @@ pub(super) fn start<P: Platform, M: StateMachine>(
     .reaching(tls)
     .metered_by(meters);
     let (working, mut all_done) = mpsc::channel::<()>(1);
+    let guard = || PanicGuard { life: life.clone(), _working: working.clone() };
     for number in 0..limits.disk_threads.max(1) {
-        let work = disk.clone().work(inputs.clone());
-        let guard = PanicGuard { life: life.clone(), _working: working.clone() };
-        let work = async move {
-            let _guard = guard;
-            work.await;
-        };
+        let work = guard().during(disk.clone().work(inputs.clone()));
         platform.spawn_thread(&format!("klamm-disk-{number}"), work).map_err(fail)?;
     }
+    let cleaner = guard().during(disk.compact(inputs.clone()));
+    platform.spawn_thread("klamm-disk-cleaner", cleaner).map_err(fail)?;
     drop(working);
     let (end, ended) = watch::channel(None);
     let run = async move {
@@ -87,6 +85,13 @@ pub(super) fn start<P: Platform, M: StateMachine>(
 struct PanicGuard {
     life: watch::Sender<Life>,
     _working: mpsc::Sender<()>,
+}
+
+impl PanicGuard {
+    /// Does some work, and is held until that ends.
+    async fn during(self, work: impl Future<Output = ()>) {
+        work.await;
+    }
 }
 
 impl Drop for PanicGuard {

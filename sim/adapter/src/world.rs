@@ -40,10 +40,10 @@ const STALL: Duration = Duration::from_secs(1);
 const EARLY: usize = 4;
 /// How long connections may take to end when nobody needs them any more.
 const LAST_WORDS: Duration = Duration::from_secs(10);
-/// What a broker on its own does when nobody is there: it accepts, thinks, and has two threads for its disk.
-const TASKS_ALONE: usize = 4;
+/// What a broker on its own does when nobody is there: it accepts, thinks, and has two threads for its disk and one that compacts.
+const TASKS_ALONE: usize = 5;
 /// What a broker of a cluster does at most then: it has two listeners, and a few connections from and to each of the others.
-const TASKS_MAX: usize = 20;
+const TASKS_MAX: usize = 21;
 
 /// The name of a broker's host. Brokers are counted from 1.
 #[must_use]
