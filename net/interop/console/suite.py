@@ -172,9 +172,10 @@ def strangers():
             with urllib.request.urlopen(request, timeout=10) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
-            return error.code, ""
+            return error.code, error.read().decode()
 
     true("orders" not in status("/topics")[1], "nobody sees topics without a login")
+    equal(status("/topicz"), (404, "there is no such page; the console begins at /\n"), "an address that is mistyped")
     with window(SERVED) as browser:
         cookies = browser.window("GET", "/cookie")
         cookie = "; ".join(f"{it['name']}={it['value']}" for it in cookies)

@@ -128,6 +128,7 @@ fn router(console: &Arc<Console>) -> Router {
             "/console.js",
             get(async || asset("text/javascript; charset=utf-8", include_str!("console.js").into())),
         )
+        .fallback(async || (StatusCode::NOT_FOUND, "there is no such page; the console begins at /\n"))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn(guard))
 }
