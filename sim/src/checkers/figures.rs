@@ -20,7 +20,7 @@ const SLICE: usize = 3;
 pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
     let nodes =
         || world.machines.iter().enumerate().filter_map(|(id, it)| Some((id, &it.process.as_ref()?.node)));
-    let Some(newest) = nodes().map(|(_, node)| node.image()).max_by_key(|image| image.offset) else {
+    let Some(newest) = world.newest_image() else {
         return Ok(());
     };
     let mut told: SortedMap<TopicIdPartition, Vec<(NodeId, PartitionFigures, LeaderFigures)>> =

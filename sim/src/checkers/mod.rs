@@ -6,6 +6,7 @@
 
 pub(crate) mod access;
 pub mod acknowledged;
+pub(crate) mod cleaning;
 pub mod commits;
 pub mod consumers;
 pub(crate) mod copies;

@@ -64,8 +64,7 @@ fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
         let has_three_voters = machine.directory.is_none() && machine.config.quorum_voters.len() >= 3;
         return !machine.config.roles.controller || has_three_voters;
     }
-    let images = world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
-    let Some(newest) = images.max_by_key(|image| image.offset) else { return false };
+    let Some(newest) = world.newest_image() else { return false };
     let Some(topic) = newest.topic(&name.topic) else { return false };
     let state = newest.partition(topic.partition(name.partition));
     let id = world.machines[victim].config.node_id;

@@ -110,8 +110,7 @@ impl World {
 
     /// Who is in sync, as whoever leads the metadata quorum knows it.
     pub(crate) fn in_sync(&self, place: usize) -> Vec<NodeId> {
-        let images = self.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
-        let Some(newest) = images.max_by_key(|image| image.offset) else { return Vec::new() };
+        let Some(newest) = self.newest_image() else { return Vec::new() };
         let Some(id) = self.replicas.id_of(place) else { return Vec::new() };
         let isr = newest.partition(id).map(|state| state.isr.as_slice()).unwrap_or_default();
         let node = |id: &i32| self.machines.iter().position(|machine| machine.config.node_id == *id);

@@ -158,9 +158,9 @@ impl Truth {
         }
     }
 
-    /// Whether nobody has ever taken anything for committed.
-    pub(crate) fn has_never_committed(&self) -> bool {
-        self.committed_end == 0 && self.lost_in < 0
+    /// Whether one replica may be the only one that counts: nothing was ever committed, or a leader has legally lacked some of it.
+    pub(crate) fn may_depend_on_one_copy(&self) -> bool {
+        self.committed_end == 0 || self.lost_in >= 0
     }
 
     /// Whether all that any leader has taken for committed still is.

@@ -4,7 +4,6 @@
 //! demanded of the core: a leader of the quorum, brokers that are let in, leaders for every partition all of whose
 //! replicas are in the core, reassignments that end, and records that are committed.
 
-use klamm_core::image::MetadataImage;
 use klamm_core::types::{BrokerId, TopicPartition};
 
 use super::phases::{demand, wait_for_ready};
@@ -88,17 +87,11 @@ fn draw_core(world: &World, plan: &Plan, random: &mut Stream) -> Vec<NodeId> {
     core
 }
 
-/// As far as anybody knows.
-fn newest_image(world: &World) -> Option<&MetadataImage> {
-    let images = world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
-    images.max_by_key(|image| image.offset)
-}
-
 /// Partitions that nobody may lead, and in which nothing was ever committed: there were never enough replicas in sync for that, and
-/// the only one was on the damaged disk. They wait for an operator. Where something was committed, another replica has it and
-/// leads.
+/// the only one was on the damaged disk. Or the damaged one has led with a legal loss, and the others have given up their logs for
+/// its own (3001908). They wait for an operator. Anywhere else another replica has what was committed, and leads.
 fn undecided(world: &World) -> Vec<TopicPartition> {
-    let Some(image) = newest_image(world).filter(|_| world.faults.victim.is_some()) else {
+    let Some(image) = world.newest_image().filter(|_| world.faults.victim.is_some()) else {
         return Vec::new();
     };
     let waits = |truth: &&crate::replicas::Truth| {
@@ -106,7 +99,7 @@ fn undecided(world: &World) -> Vec<TopicPartition> {
         let state = topic.and_then(|topic| topic.partitions.get(&truth.name.partition));
         let nobody_may =
             state.is_some_and(|it| it.leader.is_none() && it.isr.is_empty() && it.elr.is_empty());
-        nobody_may && truth.has_never_committed()
+        nobody_may && truth.may_depend_on_one_copy()
     };
     world.replicas.partitions().iter().filter(waits).map(|truth| truth.name.clone()).collect()
 }
@@ -131,7 +124,7 @@ pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result
 
 /// Partitions that the core has to serve: all of their replicas are in it, and enough of them to commit.
 fn servable(world: &World, core: &[NodeId]) -> Vec<PartitionId> {
-    let newest = newest_image(world);
+    let newest = world.newest_image();
     let undecided = undecided(world);
     // A replica may be elsewhere that never had a log (91150).
     let is_elsewhere = |truth: &crate::replicas::Truth| {
@@ -208,7 +201,7 @@ fn demand_all(
 
 /// A partition without a leader although some replica may lead, as the newest metadata have it.
 fn awaited_leader(world: &World) -> Option<String> {
-    newest_image(world)?.topics().find_map(|topic| {
+    world.newest_image()?.topics().find_map(|topic| {
         let mut states = topic.partitions.iter();
         let (index, _) =
             states.find(|(_, it)| it.leader.is_none() && !(it.isr.is_empty() && it.elr.is_empty()))?;
@@ -218,7 +211,7 @@ fn awaited_leader(world: &World) -> Option<String> {
 
 /// A partition that is led by somebody who is left out, as the newest metadata have it.
 fn fenced_leader(world: &World) -> Option<String> {
-    let newest = newest_image(world)?;
+    let newest = world.newest_image()?;
     newest.topics().find_map(|topic| {
         let led = topic.partitions.iter().filter_map(|(index, state)| Some((index, state.leader?)));
         let is_out = |id: &BrokerId| newest.brokers.get(id).is_none_or(|broker| broker.fenced);

@@ -190,8 +190,7 @@ fn add_auditor(world: &mut World, (seed, number): (u64, u64), brokers: &[NodeId]
 /// Any node can say where logs end that others lead.
 fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
     liveness::replicas_agree(world)?;
-    let images = world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
-    let Some(newest) = images.max_by_key(|image| image.offset) else { return Ok(()) };
+    let Some(newest) = world.newest_image() else { return Ok(()) };
     let ends = audit.logs.iter().filter_map(|(partition, found)| {
         let name = &world.ledger.partitions[*partition].name;
         Some((newest.topic(&name.topic)?.partition(name.partition), found.end))

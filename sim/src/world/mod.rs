@@ -20,6 +20,7 @@ mod tests;
 use klamm_core::config::Config;
 use klamm_core::edge::{Channel, Effects, ListenerKind};
 use klamm_core::figures::EndOffsets;
+use klamm_core::image::MetadataImage;
 use klamm_core::job::Job;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicIdPartition;
@@ -244,6 +245,12 @@ impl World {
     /// How many events have happened.
     pub fn events(&self) -> u64 {
         self.events
+    }
+
+    /// The newest metadata that any node knows.
+    pub(crate) fn newest_image(&self) -> Option<&MetadataImage> {
+        let images = self.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.image()));
+        images.max_by_key(|image| image.offset)
     }
 
     /// The hash of everything nodes were given and did so far.

@@ -9,7 +9,7 @@ use klamm_wire::Uuid;
 use klamm_wire::messages::{ProduceResponse, Request};
 
 use super::World;
-use crate::checkers::Check;
+use crate::checkers::{Check, cleaning};
 use crate::coverage::Point;
 use crate::describe;
 use crate::film::Life;
@@ -104,14 +104,16 @@ impl World {
                 let dir = self.replicas.log_named(node, partition).map_or(0, |log| log.dir);
                 let segments = self.machines[node].disk.segments(dir, &name);
                 self.replicas.on_loaded(node, partition, bounds, segments);
-                self.check_cut(node, partition);
+                self.check_cleaning(node, partition, |truth| cleaning::cut_below_compaction(truth, node));
             }
             Observation::LogTruncated { partition, to, .. } => {
                 self.replicas.on_truncated(node, partition, *to);
             }
             Observation::LogStartMoved { partition, log_start_offset, cause } => {
                 if matches!(cause, LogStartCause::RetentionTime | LogStartCause::RetentionSize) {
-                    self.check_committed(node, partition, *log_start_offset, "deleted");
+                    self.check_cleaning(node, partition, |truth| {
+                        cleaning::uncommitted(truth, node, *log_start_offset, "deleted")
+                    });
                 }
                 self.replicas.on_start_moved(node, partition, *log_start_offset);
             }
@@ -181,7 +183,9 @@ impl World {
             }
             Observation::LogCompacted { partition, end, bytes_before, bytes_after } => {
                 self.hit(Point::Compacted);
-                self.check_committed(node, partition, *end, "compacted");
+                self.check_cleaning(node, partition, |truth| {
+                    cleaning::uncommitted(truth, node, *end, "compacted")
+                });
                 if bytes_after < bytes_before {
                     self.replicas.on_compaction_ended(node, partition, *end);
                 }
@@ -201,25 +205,15 @@ impl World {
         }
     }
 
-    /// Retention and compaction leave alone what is not committed: it may never be, and somebody may wait for it.
-    fn check_committed(&mut self, node: NodeId, name: &TopicPartition, end: Offset, what: &str) {
+    /// Asks one of the checks of [`cleaning`] about the replica on a node.
+    fn check_cleaning(
+        &mut self,
+        node: NodeId,
+        name: &TopicPartition,
+        check: impl FnOnce(&mut Truth) -> Option<String>,
+    ) {
         let Some(index) = self.replicas.named(node, name).filter(|_| self.checks_causes()) else { return };
-        let truth = self.replicas.partition(index);
-        if truth.has_one_history() && end > truth.committed_end {
-            let committed_end = truth.committed_end;
-            let sentence =
-                format!("n{node} has {what} up to {end}; what is below {committed_end} is committed");
-            self.ledger.violate(Check::Ret, self.now(), name.to_string(), sentence);
-        }
-    }
-
-    /// A log that is cut below where it was compacted lacks both values of a key: the old one, and the one that had replaced it.
-    fn check_cut(&mut self, node: NodeId, name: &TopicPartition) {
-        let Some(index) = self.replicas.named(node, name).filter(|_| self.checks_causes()) else { return };
-        let log = self.replicas.partition(index).log_mut(node);
-        if let Some(superseded_end) = log.take_cut_below_compaction() {
-            let end = log.end;
-            let sentence = format!("n{node} is cut to {end}, and was compacted up to {superseded_end}");
+        if let Some(sentence) = check(self.replicas.partition(index)) {
             self.ledger.violate(Check::Ret, self.now(), name.to_string(), sentence);
         }
     }
