@@ -104,6 +104,17 @@ const MENDED: &[(u64, &str)] = &[
     ),
     (1_043_334, "a replica was moved away and back, and held to the log start of the one before"),
     (2_001_243, "a copy that had just been begun was held to what compaction must keep"),
+    (3_001_908, "after a legal loss the only replica that counted was damaged, and no operator decided"),
+    (3_002_027, "files of deleted segments hid that the segments behind them were lost"),
+    (
+        3_003_791,
+        "a follower ignored its leader's marks while it moved, and a deletion waited for it without end",
+    ),
+    (3_042_312, "a leader between two directories committed by its old ISR and a new min.insync.replicas"),
+    (3_044_455, "an answer that an offset had expired arrived after the next commit"),
+    (3_054_587, "a coordinator that was loading was believed that a member still had its partitions"),
+    (3_061_327, "a record was taken for a duplicate of itself in another history"),
+    (3_074_579, "a deposed coordinator's epoch was held against its successor's"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

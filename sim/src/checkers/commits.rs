@@ -28,6 +28,14 @@ pub fn read_back(
         ledger.confirm_offset(group, None, partition, offset);
         return ledger.coverage.hit(Point::OffsetExpired);
     }
+    let confirmed = ledger.commits.get(&(group.clone(), partition)).map_or(-1, |facts| facts.confirmed);
+    if offset == -1
+        && (0..confirmed).contains(&before)
+        && ledger.may_have_expired_earlier(group, partition, before)
+    {
+        // The answer was on its way while the group committed anew.
+        return;
+    }
     let facts = ledger.commits.entry((group.clone(), partition)).or_default();
     let asked = facts.asked;
     if offset >= before && offset <= asked {

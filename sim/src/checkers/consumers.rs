@@ -87,7 +87,8 @@ pub(crate) struct Given<'a> {
     pub(crate) joined: bool,
     /// Before this time the member keeps what it has, whatever happens elsewhere.
     pub(crate) certain_until: Option<Time>,
-    /// Who says so has a successor and has not heard of it. That one may have given the partitions to others.
+    /// Who says so has a successor and has not heard of it, or has yet to read the group. Another coordinator may have gone on to later
+    /// epochs, and given the partitions to others.
     pub(crate) is_outdated: bool,
     /// The member was told what it has before that was legally lost, and its epoch has come again since (73627).
     pub(crate) is_of_lost: bool,
@@ -109,7 +110,7 @@ pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: 
     }
     let is_of_earlier = given.sent < facts.begun;
     let mut found = Vec::new();
-    if goes_back && keeps {
+    if goes_back && keeps && !given.is_outdated {
         let newest = facts.newest.0;
         found.push((None, format!("{identity} joined in epoch {epoch}, long after epoch {newest}")));
     }

@@ -477,10 +477,10 @@ impl Consumer {
             let patience = sent.after_ms(self.config.session_ms / 2);
             let patience = patience.min(self.asked_at.unwrap_or(sent).after_ms(rebalance_ms / 2));
             // Another coordinator's word may count, or a lost heartbeat may say that this member owns less than it does.
-            let is_outdated = stamp.standing == Standing::Succeeded;
-            let is_of_lost = self.told.is_some_and(|told| told.is_before_loss(&self.me.group, ledger));
             // Who has yet to read the group says that all is well to anybody.
-            let is_certain = !self.haunted && !is_outdated && !is_of_lost && !stamp.is_loading;
+            let is_outdated = stamp.standing == Standing::Succeeded || stamp.is_loading;
+            let is_of_lost = self.told.is_some_and(|told| told.is_before_loss(&self.me.group, ledger));
+            let is_certain = !self.haunted && !is_outdated && !is_of_lost;
             let given = Given {
                 partitions: &owned,
                 giving_up: &giving_up,

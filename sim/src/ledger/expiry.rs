@@ -18,6 +18,8 @@ pub struct Expiry {
     occupied: SortedMap<Str, Time>,
     /// When a classic group was found last to have a member after so long that it may have been empty for the whole retention.
     returned: SortedMap<Str, Time>,
+    /// Of a group and a partition: the highest offset that may have expired before another one took its place.
+    replaced: SortedMap<(Str, PartitionId), i64>,
     /// The present.
     pub(crate) now: Time,
 }
@@ -38,6 +40,21 @@ impl Ledger {
             self.expiry.returned.insert(group.clone(), self.expiry.now);
         }
         *known = at.max(*known);
+    }
+
+    /// Another offset is about to take the place of the one that a group has committed last.
+    pub(super) fn replace_offset(&mut self, group: &Str, partition: PartitionId) {
+        if self.may_have_expired(group, partition) {
+            let key = (group.clone(), partition);
+            let confirmed = self.commits.get(&key).map_or(-1, |facts| facts.confirmed);
+            let highest = self.expiry.replaced.entry(key).or_insert(confirmed);
+            *highest = confirmed.max(*highest);
+        }
+    }
+
+    /// Whether this offset of a group, or a later one, may have expired before the one was committed that stands now.
+    pub(crate) fn may_have_expired_earlier(&self, group: &Str, partition: PartitionId, offset: i64) -> bool {
+        self.expiry.replaced.get(&(group.clone(), partition)).is_some_and(|highest| offset <= *highest)
     }
 
     /// Whether the offset that a group has committed last may have expired by now.

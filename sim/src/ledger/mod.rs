@@ -370,6 +370,7 @@ impl Ledger {
                 facts.begin_anew(self.expiry.now, by);
             }
         }
+        self.replace_offset(group, partition);
         let facts = self.commits.entry((group.clone(), partition)).or_default();
         facts.confirmed = offset;
         // An older offset is back where newer ones were legally lost: its age is not known any more.

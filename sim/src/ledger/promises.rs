@@ -60,6 +60,8 @@ pub(crate) struct Election {
 pub(super) struct Past {
     /// Everything stamped before it was sent before it.
     moment: u32,
+    /// Below it the leader had deleted its records.
+    start: Offset,
     /// Records from here on that were promised before are not in the leader's log.
     end: Offset,
     node: NodeId,
@@ -71,9 +73,15 @@ pub(super) struct Past {
 
 impl super::PartitionFacts {
     /// Whether what was at `before` may be there once more at `offset`: somebody has led in between whose copy was begun when the
-    /// first one was deleted, and with it what could tell that its producer sends it again.
+    /// first one was deleted, and with it what could tell that its producer sends it again. Or the second one has come with the leader
+    /// of another history, who has deleted what could show where the two part.
     pub(super) fn may_repeat(&self, before: Offset, offset: Offset) -> bool {
-        self.elections.iter().any(|past| past.begun > before && past.end <= offset)
+        let is_of_other_history = |past: &Past| {
+            past.start > before && past.lost.is_some_and(|(from, _)| (from..past.end).contains(&offset))
+        };
+        self.elections
+            .iter()
+            .any(|past| past.begun > before && past.end <= offset || is_of_other_history(past))
     }
 
     /// Whether the leader of an epoch has begun to lead only behind a later unclean election. Its log may part from that one's
@@ -265,7 +273,8 @@ impl Ledger {
         });
         // Retention may have taken all of the other history that could say where the two part.
         let from = lost.map_or(from, |(offset, _)| from.min(offset));
-        let past = Past { moment: self.moment, end: timeline.end, node, epoch, begun, lost, own_lost };
+        let (start, end) = (timeline.start(), timeline.end);
+        let past = Past { moment: self.moment, start, end, node, epoch, begun, lost, own_lost };
         let is_gone = |offset: Offset, promise: &Promise| {
             // Where the epoch is not known, it was one of the leader before.
             let is_others = promise.epoch < 0 && offset >= parted;

@@ -28,11 +28,15 @@ impl Timeline {
         epoch < 0 || next.checked_sub(1).is_none_or(|index| self.starts[index].0 == epoch)
     }
 
+    /// Where the first epoch begins. Below, records were removed.
+    pub(crate) fn start(&self) -> Offset {
+        self.starts.first().map_or(0, |(_, start)| *start)
+    }
+
     /// The first offset from which this timeline and a later one may name different records.
     pub(crate) fn parts_from(&self, later: &Self) -> Offset {
         // Below the later of their first epochs, one of the two has removed its records.
-        let first = |timeline: &Self| timeline.starts.first().map_or(0, |(_, start)| *start);
-        let base = first(self).max(first(later));
+        let base = self.start().max(later.start());
         let epoch_at = |timeline: &Self, offset: Offset| {
             let next = timeline.starts.partition_point(|(_, start)| *start <= offset);
             next.checked_sub(1).map(|index| timeline.starts[index].0)
