@@ -18,7 +18,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use klamm_wire::batch::{BatchError, BatchHeader, BatchView, Batches, Retained, emptied, retain};
+use klamm_wire::batch::{
+    BatchError, BatchHeader, BatchView, Batches, Retained, emptied, retain, retain_records,
+};
 
 use super::keys::Keys;
 use crate::log::batch::next_offset;
@@ -247,13 +249,19 @@ impl Rules {
             return Ok(Retained::Nothing);
         }
         let may_drop = self.may_drop(header);
-        retain(batch, self.new_horizon(), false, |offset, key, has_value| {
-            let Some(key) = key else { return false };
-            let is_newest = self.keys.newest(key).is_none_or(|newest| newest <= offset);
-            if is_newest && !has_value && may_drop {
-                memory.dropped_end = memory.dropped_end.max(offset + 1);
-            }
-            is_newest && (has_value || !may_drop)
+        retain_records(batch, self.new_horizon(), false, |records| {
+            records.retain(|record| record.key.is_some());
+            let mut newest = self.keys.newest(records.iter().filter_map(|record| record.key)).into_iter();
+            records.retain(|record| {
+                let offset = header.base_offset + Offset::from(record.offset_delta);
+                let is_newest =
+                    newest.next().expect("one for each key").is_none_or(|newest| newest <= offset);
+                let has_value = record.value.is_some();
+                if is_newest && !has_value && may_drop {
+                    memory.dropped_end = memory.dropped_end.max(offset + 1);
+                }
+                is_newest && (has_value || !may_drop)
+            });
         })
     }
 
@@ -378,7 +386,7 @@ pub(super) mod tests {
         let batches = Bytes::from(batches.concat());
         assert_eq!(search.read(&batches), Ok(false));
         let known = |search: &Search| {
-            let newest = |key: u8| Some((char::from(key), search.keys.newest(&[key])?));
+            let newest = |key: u8| Some((char::from(key), search.keys.newest([&[key][..]].into_iter())[0]?));
             (b'a'..=b'z').filter_map(newest).collect::<Vec<_>>()
         };
         let expected = [('a', 4), ('b', 5), ('d', 8), ('e', 2)];

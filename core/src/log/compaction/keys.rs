@@ -22,6 +22,8 @@ const RUN_RATIO: usize = 16;
 const MERGING_SHARE: u64 = 16;
 /// So many entries may be merged by a job, however little memory there is.
 const MERGED_MIN: u64 = 4096;
+/// So many keys are looked up together: what is read ahead for them fits into the nearest cache.
+const SOUGHT_TOGETHER: usize = 64;
 
 /// The keys, found in the order of their offsets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -39,11 +41,27 @@ pub(super) struct Keys {
 }
 
 impl Keys {
-    /// The newest offset of a key, of those that are [sorted in](Self::sort_in); `None` if it was not met.
-    pub(super) fn newest(&self, key: &[u8]) -> Option<Offset> {
-        let (base, hash) = (self.base?, hash_of(key));
-        let entry = self.shards.get(shard_of(hash))?.iter().rev().find_map(|run| run.find(hash))?;
-        Some(base + Offset::from(entry.offset))
+    /// The newest offset of each of these keys, of those that are [sorted in](Self::sort_in); `None` for one that was not met.
+    ///
+    /// Most of a search is waiting for memory. So the longest runs are read ahead for many keys, and the processor waits for all at once.
+    pub(super) fn newest<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> Vec<Option<Offset>> {
+        let hashes: Vec<u128> = keys.map(hash_of).collect();
+        let mut newest = Vec::with_capacity(hashes.len());
+        for hashes in hashes.chunks(SOUGHT_TOGETHER) {
+            let longest = || hashes.iter().filter_map(|hash| Some((self.runs_of(*hash).first()?, *hash)));
+            longest().for_each(|(run, hash)| run.prefetch_bucket(hash));
+            longest().for_each(|(run, hash)| run.prefetch_entries(hash));
+            newest.extend(hashes.iter().map(|hash| {
+                let entry = self.runs_of(*hash).iter().rev().find_map(|run| run.find(*hash))?;
+                Some(self.base? + Offset::from(entry.offset))
+            }));
+        }
+        newest
+    }
+
+    /// The runs that may have a hash, newest last.
+    fn runs_of(&self, hash: u128) -> &[Arc<Run>] {
+        self.shards.get(shard_of(hash)).map_or(&[], Vec::as_slice)
     }
 
     /// What the keys take of memory, in bytes.
@@ -136,9 +154,9 @@ mod tests {
                 }
                 keys.sort_in(0);
             }
-            for key in (0..kinds + 10).map(u64::to_be_bytes) {
-                assert_eq!(keys.newest(&key), model.get(&key).copied(), "seed {seed}");
-            }
+            let all: Vec<_> = (0..kinds + 10).map(u64::to_be_bytes).collect();
+            let expected: Vec<_> = all.iter().map(|key| model.get(key).copied()).collect();
+            assert_eq!(keys.newest(all.iter().map(|key| &key[..])), expected, "seed {seed}");
             assert_eq!(keys.len, keys.shards.iter().flatten().map(|run| run.len()).sum(), "seed {seed}");
         }
     }
@@ -162,7 +180,7 @@ mod tests {
                 "at {first}"
             );
         }
-        assert_eq!(keys.newest(&7_i64.to_be_bytes()), Some(count + 7));
+        assert_eq!(keys.newest([&7_i64.to_be_bytes()[..]].into_iter()), [Some(count + 7)]);
     }
 
     /// Goal: offsets that an entry cannot hold are left to the next pass.
@@ -174,6 +192,6 @@ mod tests {
         assert!(keys.has_room(last, 100) && !keys.has_room(last + 1, 100));
         assert_eq!([4, last + 1, last].map(|offset| keys.note(b"a", offset)), [None, None, Some(())]);
         keys.sort_in(100);
-        assert_eq!(keys.newest(b"a"), Some(last));
+        assert_eq!(keys.newest([&b"a"[..]].into_iter()), [Some(last)]);
     }
 }

@@ -2,6 +2,8 @@
 
 use alloc::vec;
 use alloc::vec::Vec;
+use core::hint::black_box;
+use core::ops::Range;
 
 /// What an entry takes of memory, with its share of a bucket.
 pub(super) const ENTRY_BYTES: u64 = (size_of::<Entry>() + size_of::<Bucket>() / BUCKET_ENTRIES) as u64;
@@ -59,17 +61,34 @@ impl Run {
     /// The entry of a hash.
     pub(super) fn find(&self, hash: u128) -> Option<Entry> {
         let place = bucket_of(hash, self.buckets.len());
-        let Bucket { end, bits } = self.buckets[place];
-        if bits & bit_of(hash) == 0 {
+        if self.buckets[place].bits & bit_of(hash) == 0 {
             return None;
         }
-        let begin = place.checked_sub(1).map_or(0, |before| self.buckets[before].end);
-        let near = &self.entries[begin as usize..end as usize];
+        let near = &self.entries[self.range_of(place)];
         // Loads that do not wait for each other are faster than halving, unless somebody has chosen keys that share a bucket.
         match near.len() <= 4 * BUCKET_ENTRIES {
             true => near.iter().find(|entry| { entry.hash } == hash).copied(),
             false => near.binary_search_by_key(&hash, |entry| entry.hash).ok().map(|found| near[found]),
         }
+    }
+
+    /// Brings the bucket of a hash into the processor's cache.
+    pub(super) fn prefetch_bucket(&self, hash: u128) {
+        black_box(self.range_of(bucket_of(hash, self.buckets.len())));
+    }
+
+    /// Brings the entries of that bucket there: its first, its last and one between. No branch depends on what is read.
+    pub(super) fn prefetch_entries(&self, hash: u128) {
+        let Range { start, end } = self.range_of(bucket_of(hash, self.buckets.len()));
+        for place in [start, start.midpoint(end), end] {
+            black_box(self.entries[place.min(self.len() - 1)].offset);
+        }
+    }
+
+    /// Where the entries of a bucket are.
+    fn range_of(&self, bucket: usize) -> Range<usize> {
+        let begin = bucket.checked_sub(1).map_or(0, |before| self.buckets[before].end);
+        begin as usize..self.buckets[bucket].end as usize
     }
 
     /// Both runs in one; where they share a key, the newer one knows better.

@@ -39,7 +39,7 @@ pub use header::{Attributes, BatchHeader};
 pub use inspect::{Inspected, inspect};
 pub use rebuild::{Rebuild, rebuild, rebuild_inspected};
 pub use record::{Record, RecordIter, RecordRef};
-pub use retain::{Retained, emptied, retain};
+pub use retain::{Retained, emptied, retain, retain_records};
 pub use view::{BatchView, Batches, with_log_append_time};
 
 pub use crate::compression::{Codec, compress, decompress};

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::record::visit;
+use super::record::{RecordRef, visit};
 use super::{BatchBuilder, BatchError, BatchHeader, BatchView, HEADER_SIZE, NONE};
 use crate::compression::Codec;
 
@@ -34,19 +34,31 @@ pub fn retain(
     sets_horizon: bool,
     mut keeps: impl FnMut(i64, Option<&[u8]>, bool) -> bool,
 ) -> Result<Retained, BatchError> {
+    let base_offset = batch.header().base_offset;
+    retain_records(batch, horizon, sets_horizon, |records| {
+        records.retain(|it| keeps(base_offset + i64::from(it.offset_delta), it.key, it.value.is_some()));
+    })
+}
+
+/// The same as [`retain`], for whoever wants to see all records at once: `choose` removes those that go, and keeps the order.
+///
+/// # Errors
+/// The batch is damaged, or a codec is not built in.
+pub fn retain_records(
+    batch: &BatchView,
+    horizon: i64,
+    sets_horizon: bool,
+    choose: impl FnOnce(&mut Vec<RecordRef<'_>>),
+) -> Result<Retained, BatchError> {
     let header = batch.header();
     let content = batch.decompressed_content(usize::MAX)?;
-    let (mut kept, mut has_tombstone) = (Vec::new(), false);
-    visit(&content, header.records_count, |record| {
-        let offset = header.base_offset + i64::from(record.offset_delta);
-        if keeps(offset, record.key, record.value.is_some()) {
-            has_tombstone |= record.value.is_none();
-            kept.push(record);
-        }
-    })?;
+    let mut kept = Vec::new();
+    visit(&content, header.records_count, |record| kept.push(record))?;
+    choose(&mut kept);
     if kept.is_empty() {
         return Ok(Retained::Nothing);
     }
+    let has_tombstone = kept.iter().any(|record| record.value.is_none());
     let has_horizon = header.attributes.has_delete_horizon();
     let gets_horizon = (has_tombstone || sets_horizon) && !has_horizon;
     if i32::try_from(kept.len()) == Ok(header.records_count) && !gets_horizon {
