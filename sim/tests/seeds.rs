@@ -115,6 +115,10 @@ const MENDED: &[(u64, &str)] = &[
     (3_054_587, "a coordinator that was loading was believed that a member still had its partitions"),
     (3_061_327, "a record was taken for a duplicate of itself in another history"),
     (3_074_579, "a deposed coordinator's epoch was held against its successor's"),
+    (
+        3_099_162,
+        "a leader that began behind an unclean election promised offsets that the next one had deleted",
+    ),
 ];
 
 /// The same of worlds of one machine, and of clusters.

@@ -45,6 +45,8 @@ pub(crate) struct Election {
     pub(crate) node: NodeId,
     /// Since when.
     pub(crate) epoch: LeaderEpoch,
+    /// The controller has called it so, whether anything is lost by it or not.
+    pub(crate) is_unclean: bool,
     /// The epochs of its log, and where that ended.
     pub(crate) timeline: Timeline,
     /// Where its log has begun, or begun anew.
@@ -66,6 +68,7 @@ pub(super) struct Past {
     end: Offset,
     node: NodeId,
     epoch: LeaderEpoch,
+    is_unclean: bool,
     begun: Offset,
     lost: Option<(Offset, Excuse)>,
     own_lost: Option<(Offset, Excuse)>,
@@ -87,7 +90,7 @@ impl super::PartitionFacts {
     /// Whether the leader of an epoch has begun to lead only behind a later unclean election. Its log may part from that one's
     /// anywhere.
     fn was_overtaken(&self, epoch: LeaderEpoch) -> bool {
-        let is_later = |past: &Past| past.epoch > epoch && matches!(past.lost, Some((_, Excuse::Unclean)));
+        let is_later = |past: &Past| past.epoch > epoch && past.is_unclean;
         epoch >= 0
             && self.elections.iter().all(|past| past.epoch != epoch)
             && self.elections.iter().any(is_later)
@@ -241,7 +244,8 @@ impl Ledger {
             let led = facts.elections[..since].iter().rposition(|past| past.node == promise.node);
             since = led.map_or(since, |led| led + 1);
         }
-        let missing = !facts.timeline.contains(offset, promise.epoch);
+        let missing = !facts.timeline.contains(offset, promise.epoch)
+            || offset < facts.timeline.start() && facts.was_overtaken(promise.epoch);
         if !missing && facts.elections[since..].iter().all(|past| past.end > offset) {
             return None;
         }
@@ -260,7 +264,7 @@ impl Ledger {
     /// Somebody began to lead a partition: what was promised has to be in its log.
     pub(crate) fn elected(&mut self, now: Time, partition: PartitionId, election: Election) {
         self.moment += 1;
-        let Election { node, epoch, timeline, begun, lost, own_lost } = election;
+        let Election { node, epoch, is_unclean, timeline, begun, lost, own_lost } = election;
         let facts = &mut self.partitions[partition];
         facts.led_since = now;
         let parted = facts.timeline.parts_from(&timeline);
@@ -274,7 +278,7 @@ impl Ledger {
         // Retention may have taken all of the other history that could say where the two part.
         let from = lost.map_or(from, |(offset, _)| from.min(offset));
         let (start, end) = (timeline.start(), timeline.end);
-        let past = Past { moment: self.moment, start, end, node, epoch, begun, lost, own_lost };
+        let past = Past { moment: self.moment, start, end, node, epoch, is_unclean, begun, lost, own_lost };
         let is_gone = |offset: Offset, promise: &Promise| {
             // Where the epoch is not known, it was one of the leader before.
             let is_others = promise.epoch < 0 && offset >= parted;

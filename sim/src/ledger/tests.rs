@@ -55,7 +55,12 @@ impl Scene {
     ) {
         let timeline = Timeline::new(epochs.to_vec(), epoch, end);
         let begun = self.begun;
-        self.ledger.elected(Time(2), 0, Election { node, epoch, timeline, begun, lost, own_lost });
+        let is_unclean = matches!(lost, Some((_, Excuse::Unclean)));
+        self.ledger.elected(
+            Time(2),
+            0,
+            Election { node, epoch, is_unclean, timeline, begun, lost, own_lost },
+        );
     }
 
     /// Codes of what is broken.

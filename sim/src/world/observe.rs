@@ -365,7 +365,12 @@ impl World {
             (Cause::Power, FlushPolicy::Synced) => None,
         });
         if let Some(partition) = truth.workload {
-            self.ledger.elected(now, partition, Election { node, epoch, timeline, begun, lost, own_lost });
+            let is_unclean = truth.is_unclean(epoch, node);
+            self.ledger.elected(
+                now,
+                partition,
+                Election { node, epoch, is_unclean, timeline, begun, lost, own_lost },
+            );
         }
     }
 
