@@ -175,7 +175,7 @@ pub(crate) struct SharePartition {
     runs: SortedMap<Offset, Run>,
     /// Whether the share coordinator has been asked to write something.
     is_writing: bool,
-    /// The start offset that the share coordinator was told last; -1 for none.
+    /// The start offset that the share coordinator was told last; -1 for none, or if it is to be told again.
     told_start: Offset,
     /// It is written where the group begins: whoever leads next does not choose another place.
     is_begun: bool,
@@ -415,6 +415,8 @@ impl SharePartition {
                 decided.extend((*first..).zip(types).map(|(offset, it)| (offset, offset + 1, *it)));
             }
         }
+        let is_below_start =
+            decided.iter().any(|(first, _, kind)| *first < self.start_offset && *kind != RENEW);
         let mut next = 0;
         for (first, end, _) in &mut decided {
             if *first < next {
@@ -427,7 +429,11 @@ impl SharePartition {
                 return Err(ErrorCode::INVALID_RECORD_STATE);
             }
         }
-        let mut writes = false;
+        // The next leader may still have what was deleted here: only a start that is stored keeps it from being given again.
+        let mut writes = is_below_start && (self.is_writing || self.told_start != self.start_offset);
+        if writes {
+            self.told_start = -1;
+        }
         for (first, end, kind) in decided.into_iter().filter(|(first, end, _)| first < end) {
             self.split(first);
             self.split(end);

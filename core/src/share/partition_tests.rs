@@ -178,6 +178,24 @@ fn gaps_are_nobodys_business() {
     assert_eq!((partition.start_offset(), partition.next_fetch_offset(LOCKS)), (20, Some(20)));
 }
 
+/// Goal: who accepts a record that was deleted meanwhile is answered when the new start is stored, whether that is on its way or not.
+#[test]
+fn a_decision_about_a_deleted_record_waits_for_the_start() {
+    for is_on_its_way in [false, true] {
+        let mut partition = begun(0);
+        assert_eq!(acquire(&mut partition, "a", &[span(0, 1)], 2), [(0, 1, 1)]);
+        partition.raise_start(5);
+        let earlier = is_on_its_way.then(|| partition.take_write());
+        assert_eq!(decide(&mut partition, "a", (0, 0), ACCEPT), Ok(true));
+        if earlier.is_some() {
+            partition.written();
+        }
+        assert_eq!(partition.take_write().map(|write| write.start_offset), Some(5));
+        partition.written();
+        assert_eq!(decide(&mut partition, "a", (1, 1), ACCEPT), Ok(false), "it is stored");
+    }
+}
+
 /// Goal: released records that compaction takes hold up nothing, however much is begun. Method: as much is begun as may
 /// be, the first record is released, and the log has only what lies behind all of that.
 #[test]
