@@ -119,6 +119,8 @@ const MENDED: &[(u64, &str)] = &[
         3_099_162,
         "a leader that began behind an unclean election promised offsets that the next one had deleted",
     ),
+    (4_012_719, "a worker had copied the beginning of a record that a disk had written astray"),
+    (4_014_242, "a member was told that a deleted record is done, and the next leader still had it"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

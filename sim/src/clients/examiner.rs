@@ -12,6 +12,7 @@ use klamm_wire::Str;
 
 use super::machine::{Driver, cluster_config};
 use super::record::RecordId;
+use super::worker::excerpt;
 use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
 use crate::checkers::pipelines::{self, Pipeline, Processed};
@@ -78,7 +79,10 @@ impl Examiner {
 
     fn on_record(&mut self, now: Time, record: &ConsumerRecord, ledger: &mut Ledger) {
         let place = record.value.as_ref().and_then(parse);
-        if ledger.is_value_astray(record.offset, record.value.as_ref()) {
+        if ledger
+            .values_astray(record.offset)
+            .any(|value| value == record.value.as_deref().unwrap_or_default())
+        {
             ledger.coverage.hit(Point::AstrayRead);
             // It may as well stand where it was meant to.
             if let Some((partition, offset, id)) = place {
@@ -88,7 +92,9 @@ impl Examiner {
         }
         // A worker copies what it reads, also if that is another partition's.
         let copied = record.value.as_ref().and_then(split);
-        if copied.is_some_and(|((_, offset), value)| ledger.is_value_astray(offset, Some(&value))) {
+        if copied.is_some_and(|((_, offset), copy)| {
+            ledger.values_astray(offset).any(|value| excerpt(value) == copy)
+        }) {
             return ledger.coverage.hit(Point::AstrayRead);
         }
         let Some(place) = place else {

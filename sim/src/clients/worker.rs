@@ -145,8 +145,7 @@ impl Worker {
         for record in &records[..written] {
             let Some(partition) = ledger.find_partition(&record.partition) else { continue };
             let mut value = format!("{partition}@{} ", record.offset).into_bytes();
-            let content = record.value.as_deref().unwrap_or_default();
-            value.extend_from_slice(&content[..content.len().min(40)]);
+            value.extend_from_slice(excerpt(record.value.as_deref().unwrap_or_default()));
             let output = ProducerRecord {
                 topic: self.config.output.0.clone(),
                 partition: Some(i32::try_from(self.random.below(self.config.output.1)).expect("small")),
@@ -209,6 +208,11 @@ fn pipeline(
     let config = PipelineConfig { consumer, producer, topics, records_max: config.records_max };
     let mut stream = Stream::numbered(seed, &format!("pipeline life {life}"), random.below(1 << 32));
     Pipeline::new(config, Rng::new(stream.below(u64::MAX)))
+}
+
+/// What a worker copies of a value: enough to tell which record it is.
+pub(super) fn excerpt(value: &[u8]) -> &[u8] {
+    &value[..value.len().min(40)]
 }
 
 impl SimClient for Worker {

@@ -526,10 +526,12 @@ impl Ledger {
         self.astray.iter().any(|batch| batch.records.contains(record))
     }
 
-    /// The same, for one of which only its place and its value are known.
-    pub(crate) fn is_value_astray(&self, offset: i64, value: Option<&Bytes>) -> bool {
-        let mut records = self.astray.iter().flat_map(|batch| &batch.records);
-        records.any(|record| record.offset == offset && record.value.as_ref() == value)
+    /// The values of such records at an offset; empty where one has none.
+    pub(crate) fn values_astray(&self, offset: i64) -> impl Iterator<Item = &[u8]> {
+        let records = self.astray.iter().flat_map(|batch| &batch.records);
+        records
+            .filter(move |record| record.offset == offset)
+            .map(|it| it.value.as_deref().unwrap_or_default())
     }
 }
 
