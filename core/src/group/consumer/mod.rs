@@ -193,6 +193,8 @@ impl Current {
 
 impl ConsumerGroup {
     /// Changes the group by one record.
+    ///
+    /// A compacted log that has lost its end may lack the epoch that its assignment is of: it has begun all the same.
     pub(crate) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => {
@@ -203,6 +205,7 @@ impl ConsumerGroup {
             Change::TargetEpoch(value) => {
                 self.assignment_epoch = value.as_ref().map_or(0, |value| value.epoch);
                 self.assignment_timestamp = value.as_ref().and_then(|value| value.timestamp);
+                self.epoch = self.epoch.max(self.assignment_epoch);
             }
             Change::Subscription(member, Some(subscription)) => self.subscribe(member, subscription),
             Change::Subscription(member, None) => self.forget_member(member),

@@ -206,6 +206,8 @@ impl StreamsGroup {
     }
 
     /// Changes the group by one record.
+    ///
+    /// A compacted log that has lost its end may lack the epoch that its assignment is of: it has begun all the same.
     pub(crate) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => {
@@ -218,6 +220,7 @@ impl StreamsGroup {
             Change::TargetEpoch(value) => {
                 self.assignment_epoch = value.as_ref().map_or(FIRST_EPOCH, |value| value.0);
                 self.assignment_timestamp = value.as_ref().and_then(|value| value.1);
+                self.epoch = self.epoch.max(self.assignment_epoch);
             }
             Change::Facts(member, Some(facts)) => {
                 self.members.entry(member.clone()).or_default().facts = facts.clone();

@@ -208,6 +208,19 @@ fn what_a_log_gives_twice_is_with_one_member() {
     }
 }
 
+/// Goal: a group whose own epoch is lost goes on from that of its assignment. Below that, nobody who joins would be assigned anything.
+#[test]
+fn a_group_is_in_the_epoch_of_its_assignment_at_least() {
+    use crate::group::{consumer, streams};
+
+    let mut consumers = consumer::ConsumerGroup::default();
+    consumers
+        .apply(&consumer::Change::TargetEpoch(Some(consumer::TargetEpoch { epoch: 9, timestamp: None })));
+    let mut streams = streams::StreamsGroup::default();
+    streams.apply(&streams::Change::TargetEpoch(Some((9, None))));
+    assert_eq!((consumers.epoch, streams.epoch), (9, 9));
+}
+
 /// Goal: a log that was compacted and has lost its end after that is taken as it is. What was replaced is gone then, and so is what
 /// has replaced it, so a group may lack any of its records. Method: every end of the compacted log of a group of each new kind.
 #[test]
