@@ -121,6 +121,8 @@ const MENDED: &[(u64, &str)] = &[
     ),
     (4_012_719, "a worker had copied the beginning of a record that a disk had written astray"),
     (4_014_242, "a member was told that a deleted record is done, and the next leader still had it"),
+    (4_017_467, "a group had lost the record of its epoch, and counted anew below its assignment"),
+    (4_019_177, "a reassignment was waited for whose only replica that stays was cut off"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

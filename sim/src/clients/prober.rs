@@ -142,16 +142,20 @@ impl Prober {
         Ok(if self.lists_reassignments { Stage::Reassignments } else { Stage::Done })
     }
 
-    /// Everything has moved that can: its leader and who is to join are in the core.
+    /// Everything has moved that can: its leader, who is to join and one who stays are in the core; all who stay, if they are fewer.
     fn see_reassignments(&self, answer: &ListPartitionReassignmentsResponse) -> Result<Stage, String> {
         if answer.error_code.is_error() {
             return Err(format!("reassignments are not listed: {}", answer.error_code.name()));
         }
         for topic in &answer.topics {
             let can_end = |partition: &&OngoingPartitionReassignment| {
-                let mut joining =
-                    partition.adding_replicas.iter().filter(|id| !partition.removing_replicas.contains(id));
-                joining.all(|id| self.config.core.contains(id))
+                let OngoingPartitionReassignment { replicas, adding_replicas, removing_replicas, .. } =
+                    partition;
+                let staying = || replicas.iter().filter(|id| !removing_replicas.contains(id));
+                let are_fewer = staying().count() + adding_replicas.len() < replicas.len();
+                let is_in_core = |id| self.config.core.contains(id);
+                staying().any(is_in_core)
+                    && staying().filter(|id| are_fewer || adding_replicas.contains(id)).all(is_in_core)
                     && self.led.contains(&(topic.name.clone(), partition.partition_index))
             };
             if let Some(partition) = topic.partitions.iter().find(can_end) {
