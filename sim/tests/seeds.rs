@@ -209,6 +209,11 @@ const MENDED_OF_A_SIZE: &[(Size, u64, &str)] = &[
         812_080_413_897,
         "a producer left a transaction open because another partition had legally lost something",
     ),
+    (
+        Size::Small,
+        153_683_417_599,
+        "a release that a member had given up was executed when it held the record again",
+    ),
 ];
 
 /// Goal: what campaigns have found stays mended.

@@ -109,6 +109,8 @@ pub struct Sharer {
     assigned: SortedSet<(Uuid, i32)>,
     sessions: SortedMap<NodeId, Session>,
     held: SortedMap<(PartitionId, i64), Held>,
+    /// Records that it has released in a request that was lost. That may be executed when it holds them again, in its next session.
+    in_doubt: SortedSet<(PartitionId, i64)>,
     /// Its coordinator is asked something.
     busy: bool,
     heartbeat_at: Time,
@@ -137,6 +139,7 @@ impl Sharer {
             assigned: SortedSet::new(),
             sessions: SortedMap::new(),
             held: SortedMap::new(),
+            in_doubt: SortedSet::new(),
             busy: false,
             heartbeat_at: start,
             heartbeat_ms: 100,
@@ -500,6 +503,9 @@ impl Sharer {
                     certain_until: sent.after_ms(self.config.lock_ms / 2),
                 };
                 shares::given(ledger, now, (&self.group, partition), &line, &given, stamp);
+                for (_, offset) in self.in_doubt.range((partition, given.first)..=(partition, given.last)) {
+                    shares::let_go(ledger, &self.group, partition, &self.member, *offset);
+                }
                 ledger.coverage.hit(Point::ShareGiven);
                 if range.delivery_count > 1 {
                     ledger.coverage.hit(Point::ShareGivenAgain);
@@ -574,6 +580,10 @@ impl Sharer {
 
     fn on_lost(&mut self, now: Time, node: NodeId, purposes: &[Purpose], ledger: &mut Ledger) {
         for purpose in purposes {
+            if let Purpose::Fetch(decided, ..) | Purpose::Acknowledge(decided, _) = purpose {
+                let released = decided.iter().filter(|(.., kind)| *kind == RELEASE);
+                self.in_doubt.extend(released.map(|(partition, offset, _)| (*partition, *offset)));
+            }
             match purpose {
                 Purpose::Fetch(_, _, partitions) => {
                     for partition in partitions {
