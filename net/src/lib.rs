@@ -40,6 +40,7 @@ pub mod server;
 pub mod tickets;
 pub mod tls;
 mod tokens;
+pub mod untrusted;
 mod web;
 
 pub use limits::Limits;

@@ -5,11 +5,12 @@
 
 use std::fmt::Debug;
 
-use klamm_net::loggers;
+use klamm_net::{loggers, untrusted};
 use serde_json::{Map, Value, json};
 use tracing::Event;
 use tracing::field::{Field, Visit};
 
+use super::fields::bytes_max;
 use crate::when::{now_ms, show_time};
 
 /// The version of the schema that the names are from.
@@ -54,7 +55,15 @@ fn object(level: &str, logger: &str, fields: Fields) -> String {
     if !own.is_empty() {
         object.insert("klamm".into(), own.into());
     }
-    format!("{}\n", Value::from(object))
+    // JSON escapes only the ASCII control characters. Terminals and some log shippers also act on others.
+    let mut line = String::new();
+    for character in Value::from(object).to_string().chars() {
+        match untrusted::is_hidden(character) {
+            true => line.push_str(&format!("\\u{:04x}", u32::from(character))),
+            false => line.push(character),
+        }
+    }
+    line + "\n"
 }
 
 /// What an event says.
@@ -81,11 +90,11 @@ impl Fields {
 
 impl Visit for Fields {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        self.add(field, format!("{value:?}").into());
+        self.add(field, untrusted::truncated(&format_args!("{value:?}"), bytes_max(field.name())).into());
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.add(field, value.into());
+        self.add(field, untrusted::truncated(&value, bytes_max(field.name())).into());
     }
 
     fn record_i64(&mut self, field: &Field, value: i64) {

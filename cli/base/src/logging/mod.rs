@@ -3,12 +3,15 @@
 //! A line is text for people, or an object for programs. How much is told can be changed while a broker runs.
 
 mod ecs;
+mod fields;
 mod file;
+mod rate;
 
 use std::fmt::{self, Debug};
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Instant;
 
 use klamm_core::config::{LogFormat, LogSettings};
 use klamm_core::loggers::{Level, ROOT_LOGGER};
@@ -23,16 +26,19 @@ use tracing_subscriber::registry::LookupSpan;
 
 use crate::context::Context;
 use crate::exit::{Exit, Failure};
+use crate::when::{now_ms, show_time};
 use file::RotatingFile;
+use rate::{Budgets, Verdict};
 
 /// Where lines go, and what they look like. Text on stderr until a broker is told something else.
-static SINK: Mutex<Sink> = Mutex::new(Sink { is_json: false, file: None });
+static SINK: Mutex<Sink> = Mutex::new(Sink { is_json: false, file: None, budgets: Budgets::new() });
 /// The id of the node that writes the log, unless there are several.
 static NODE: OnceLock<String> = OnceLock::new();
 
 struct Sink {
     is_json: bool,
     file: Option<RotatingFile>,
+    budgets: Budgets,
 }
 
 /// What others have begun to write is still written when one of them has died.
@@ -44,6 +50,7 @@ fn sink() -> MutexGuard<'static, Sink> {
 pub fn start(context: &Context) {
     loggers::set(ROOT_LOGGER, Some(level(context)));
     let lines = tracing_subscriber::fmt::layer()
+        .fmt_fields(fields::TextFields)
         .event_format(Lines(Format::default().with_target(context.verbose >= 2)))
         .with_ansi(context.color_stderr)
         .with_writer(|| Output)
@@ -130,20 +137,38 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let (is_json, has_file) = {
-            let sink = sink();
-            (sink.is_json, sink.file.is_some())
+        let metadata = event.metadata();
+        let (is_json, has_file, verdict) = {
+            let mut sink = sink();
+            let site = std::ptr::from_ref(metadata).addr();
+            let verdict =
+                rate::budget(metadata).map(|budget| sink.budgets.count(site, budget, Instant::now()));
+            (sink.is_json, sink.file.is_some(), verdict.unwrap_or(Verdict::Write))
         };
+        if verdict == Verdict::Suppress {
+            return Ok(());
+        }
         if is_json {
-            return writer.write_str(&ecs::line(event));
+            writer.write_str(&ecs::line(event))?;
+        } else if has_file {
+            // A file has no colours, whatever the terminal has.
+            let mut plain = String::new();
+            self.0.format_event(context, Writer::new(&mut plain), event)?;
+            writer.write_str(&plain)?;
+        } else {
+            self.0.format_event(context, writer.by_ref(), event)?;
         }
-        if !has_file {
-            return self.0.format_event(context, writer, event);
+        let note = match verdict {
+            Verdict::WriteLast => {
+                "more messages like the previous one are suppressed for up to a minute".to_owned()
+            }
+            Verdict::Resume(count) => format!("{count} messages like the previous one were suppressed"),
+            Verdict::Write | Verdict::Suppress => return Ok(()),
+        };
+        match is_json {
+            true => writer.write_str(&ecs::sentence("WARN", &note)),
+            false => writeln!(writer, "{}  WARN {note}", show_time(now_ms())),
         }
-        // A file has no colours, whatever the terminal has.
-        let mut plain = String::new();
-        self.0.format_event(context, Writer::new(&mut plain), event)?;
-        writer.write_str(&plain)
     }
 }
 
