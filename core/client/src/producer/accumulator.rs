@@ -64,8 +64,7 @@ impl PartitionQueue {
         }
         if identity.is_enabled() && batch.sequence.is_none() {
             let current = identity.current()?;
-            let old_left = self.batches.iter().any(|batch| batch.sequence.is_some());
-            if self.identity != Some(current) && old_left {
+            if self.identity != Some(current) && self.batches.iter().any(|batch| batch.sequence.is_some()) {
                 return None;
             }
         }

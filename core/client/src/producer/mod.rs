@@ -13,6 +13,7 @@ mod accumulator;
 mod batch;
 mod config;
 mod identity;
+mod queues;
 mod sender;
 mod transaction;
 
@@ -35,6 +36,7 @@ use accumulator::PartitionQueue;
 use batch::{Batch, BatchId, BufferedRecord};
 pub use config::{Acks, ProducerConfig};
 use identity::Identity;
+use queues::Queues;
 pub use transaction::GroupOffsets;
 use transaction::{Step, Transaction};
 
@@ -192,6 +194,9 @@ impl core::fmt::Display for SendError {
 /// milliseconds.
 const CONCURRENT_WAIT_MS: i64 = 20;
 
+/// The average number of partitions that [`Producer::check`] visits for each input.
+const PARTITIONS_CHECKED_PER_INPUT: usize = 8;
+
 type Effects = Vec<ClientEffect<ProducerOutcome>>;
 
 /// What a request of the producer was for.
@@ -218,7 +223,9 @@ pub struct Producer {
     sticky: StickyPartitioner,
     identity: Identity,
     waiting: SortedMap<Str, VecDeque<Waiting>>,
-    partitions: SortedMap<TopicPartition, PartitionQueue>,
+    partitions: Queues,
+    /// Inputs since the last [`Producer::check`].
+    unchecked: usize,
     next_batch: u64,
     buffered_bytes: usize,
     /// With a `transactional.id`.
@@ -250,7 +257,8 @@ impl Producer {
             sticky: StickyPartitioner::default(),
             identity,
             waiting: SortedMap::new(),
-            partitions: SortedMap::new(),
+            partitions: Queues::default(),
+            unchecked: 0,
             next_batch: 0,
             buffered_bytes: 0,
             transaction,
@@ -364,19 +372,21 @@ impl Producer {
     fn enqueue(&mut self, now: Now, partition: i32, waiting: Waiting) {
         let size = waiting.content.size_upper_bound();
         let partition = TopicPartition { topic: waiting.content.topic.clone(), partition };
-        let queue = self.partitions.entry(partition).or_default();
         let record = BufferedRecord::new(waiting.record, waiting.content, now.wall_ms);
-        if !queue.has_room(size, &self.config) {
-            let id = BatchId(self.next_batch);
-            self.next_batch += 1;
-            queue.batches.push_back(Batch::new(id, now.monotonic, &self.config));
-        }
-        queue.batches.back_mut().expect("there is an open batch").push(record, size);
+        self.partitions.append(partition, &self.config, |queue| {
+            if !queue.has_room(size, &self.config) {
+                let id = BatchId(self.next_batch);
+                self.next_batch += 1;
+                queue.batches.push_back(Batch::new(id, now.monotonic, &self.config));
+            }
+            queue.batches.back_mut().expect("there is an open batch").push(record, size);
+        });
     }
 
     fn on_note(&mut self, now: Now, note: Note<Tag>, fx: &mut Effects) {
         match note {
             Note::MetadataUpdated => {
+                self.partitions.invalidate();
                 let topics: Vec<Str> = self.waiting.keys().cloned().collect();
                 for topic in topics {
                     self.assign_partitions(now, &topic, fx);
@@ -416,7 +426,7 @@ impl Producer {
 
     /// Whether there is something to send. A transaction has an id of its own.
     fn needs_producer_id(&self) -> bool {
-        self.transaction.is_none() && self.partitions.values().any(|queue| !queue.batches.is_empty())
+        self.transaction.is_none() && self.partitions.next_expiry().is_some()
     }
 
     fn maybe_init_producer_id(&mut self, now: Now, fx: &mut Effects) {
@@ -537,14 +547,20 @@ impl ClientMachine for Producer {
             self.on_note(now, note, fx);
         }
         self.expire_waiting(now, fx);
+        self.reindex();
         self.expire_batches(now, fx);
         self.settle_transaction(now, fx);
+        self.reindex();
         self.advance_transaction(now, fx);
+        self.reindex();
         self.maybe_init_producer_id(now, fx);
         self.maybe_send(now, fx);
         self.maybe_finish(fx);
-        if !is_command {
-            self.check(); // counts every buffered batch: too much for each single record
+        // The check counts every buffered batch: too much for each record, and with many partitions for each response.
+        self.unchecked += usize::from(!is_command);
+        if !is_command && self.unchecked * PARTITIONS_CHECKED_PER_INPUT >= self.partitions.len() {
+            self.unchecked = 0;
+            self.check();
         }
     }
 

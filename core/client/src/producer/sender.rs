@@ -9,11 +9,15 @@ use klamm_wire::messages::{ProduceRequest, ProduceResponse};
 use klamm_wire::{ApiKey, ErrorCode, Records, Str, Uuid};
 
 use super::batch::{Batch, BatchId, excludes_write};
-use super::{Acks, CONCURRENT_WAIT_MS, Effects, Producer, SendError, Tag};
-use crate::cluster::CurrentLeader;
+use super::identity::Identity;
+use super::queues::{Conditions, Plan};
+use super::{
+    Acks, CONCURRENT_WAIT_MS, Effects, PartitionQueue, Producer, ProducerConfig, SendError, Tag, Transaction,
+};
+use crate::cluster::{Cluster, CurrentLeader};
 use crate::{ErrorClass, NodeRef};
 use klamm_common::flaw::Flaw;
-use klamm_common::sorted::SortedMap;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::TopicPartition;
 
@@ -22,41 +26,67 @@ const LAST_EXPLICIT_VERSION: i16 = 11;
 /// The last version that names topics; later ones carry their ids.
 const LAST_VERSION_WITH_NAMES: i16 = 12;
 
+/// The parts of a producer that decide when a queue needs attention.
+struct Planner<'a> {
+    config: &'a ProducerConfig,
+    cluster: &'a Cluster<Tag>,
+    identity: &'a Identity,
+    transaction: Option<&'a Transaction>,
+    hurry: bool,
+}
+
+impl Planner<'_> {
+    fn plan(&self, partition: &TopicPartition, queue: &PartitionQueue) -> Plan {
+        let expiry = queue.batches.front().map(|batch| batch.deadline);
+        let is_held = expiry.is_some()
+            && self.transaction.is_some_and(|transaction| !transaction.lets_through(partition));
+        let due = queue.ready_at(self.identity, self.config, self.hurry).filter(|_| !is_held);
+        Plan {
+            send: due.map(|at| (at, self.cluster.leader(&partition.topic, partition.partition))),
+            expiry,
+            can_reset: queue.resetting && queue.in_flight() == 0 && self.transaction.is_none(),
+            is_held,
+        }
+    }
+}
+
 impl Producer {
     /// Nothing lingers while somebody waits for the end.
     fn hurry(&self) -> bool {
-        let is_ending = self.transaction.as_ref().is_some_and(super::Transaction::is_ending);
+        let is_ending = self.transaction.as_ref().is_some_and(Transaction::is_ending);
         self.flushing > 0 || self.closing || is_ending
     }
 
-    /// Whether the transaction, if there is one, lets batches of a partition go.
-    fn is_let_through(&self, partition: &TopicPartition) -> bool {
-        self.transaction.as_ref().is_none_or(|transaction| transaction.lets_through(partition))
+    fn conditions(&self) -> Conditions {
+        let gate = self.transaction.as_ref().and_then(Transaction::gate);
+        Conditions { identity: self.identity.current(), hurry: self.hurry(), gate }
+    }
+
+    /// Updates the index of the queues after they, or the state that they depend on, have changed.
+    pub(super) fn reindex(&mut self) {
+        let conditions = self.conditions();
+        let Self { partitions, config, cluster, identity, transaction, .. } = self;
+        let planner =
+            Planner { config, cluster, identity, transaction: transaction.as_ref(), hurry: conditions.hurry };
+        partitions.reindex(conditions, |partition, queue| planner.plan(partition, queue));
     }
 
     /// Sends what is ready to every leader that can take it.
     pub(super) fn maybe_send(&mut self, now: Now, fx: &mut Effects) {
-        let mut leaderless = false;
-        let mut leaders: SortedMap<NodeRef, Vec<TopicPartition>> = SortedMap::new();
-        let hurry = self.hurry();
-        for (partition, queue) in &self.partitions {
-            let Some(at) = queue.ready_at(&self.identity, &self.config, hurry) else { continue };
-            if at > now.monotonic || !self.is_let_through(partition) {
+        let due = self.partitions.leaders().filter(|(_, at)| *at <= now.monotonic);
+        let leaders: Vec<Option<NodeRef>> = due.map(|(leader, _)| leader.cloned()).collect();
+        for leader in leaders {
+            let Some(leader) = leader else {
+                self.cluster.refresh_metadata();
                 continue;
-            }
-            match self.cluster.leader(&partition.topic, partition.partition) {
-                Some(leader) => leaders.entry(leader).or_default().push(partition.clone()),
-                None => leaderless = true,
-            }
-        }
-        if leaderless {
-            self.cluster.refresh_metadata();
-        }
-        for (leader, ready) in leaders {
+            };
             while self.cluster.is_ready(now, &leader, fx)
                 && self.cluster.in_flight(&leader) < self.config.max_in_flight
             {
-                if !self.send_request(now, &leader, &ready, fx) {
+                let ready = self.partitions.due_for(&leader, now.monotonic);
+                let is_sent = !ready.is_empty() && self.send_request(now, &leader, &ready, fx);
+                self.reindex();
+                if !is_sent {
                     break;
                 }
             }
@@ -69,7 +99,7 @@ impl Producer {
         &mut self,
         now: Now,
         leader: &NodeRef,
-        ready: &[TopicPartition],
+        ready: &SortedSet<TopicPartition>,
         fx: &mut Effects,
     ) -> bool {
         // From version 12 on a batch is taken into its transaction by itself.
@@ -149,19 +179,22 @@ impl Producer {
     ) {
         for at in &response.node_endpoints {
             self.cluster.learn_broker(at.node_id, &at.host, at.port, at.rack.as_ref());
+            self.partitions.invalidate();
+        }
+        // A response names a topic or, in newer versions, carries its id.
+        let mut answers = SortedMap::new();
+        for topic in &response.responses {
+            let topic_id = if topic.name.is_empty() { topic.topic_id } else { Uuid::ZERO };
+            for answer in &topic.partition_responses {
+                answers.entry((&*topic.name, topic_id, answer.index)).or_insert(answer);
+            }
         }
         for (partition, id) in batches {
             let topic_id =
                 self.cluster.metadata.topics.get(&partition.topic).map_or(Uuid::ZERO, |t| t.topic_id);
-            let of_topic = |name: &Str, id: Uuid| {
-                if name.is_empty() { id == topic_id } else { *name == partition.topic }
-            };
-            let answer = response
-                .responses
-                .iter()
-                .filter(|topic| of_topic(&topic.name, topic.topic_id))
-                .flat_map(|topic| &topic.partition_responses)
-                .find(|answer| answer.index == partition.partition);
+            let answer = answers.get(&("", topic_id, partition.partition)).copied();
+            let answer = answer
+                .or_else(|| answers.get(&(&*partition.topic, Uuid::ZERO, partition.partition)).copied());
             match answer {
                 Some(answer) => self.on_batch_answered(now, partition, *id, answer, fx),
                 // The broker owes an answer for every batch; without one nothing is known.
@@ -338,7 +371,7 @@ impl Producer {
         batch.fail(reason, maybe_written, fx);
     }
 
-    fn remove(queue: &mut super::PartitionQueue, index: usize) -> Batch {
+    fn remove(queue: &mut PartitionQueue, index: usize) -> Batch {
         if queue.batches[index].is_uncertain() && queue.batches[index].sequence.is_some() {
             queue.resetting = true;
             queue.batches.remove(index).expect("the caller knows the index")
@@ -349,7 +382,8 @@ impl Producer {
 
     /// Gives up on batches whose delivery timeout is over, in flight or not, and ends resets.
     pub(super) fn expire_batches(&mut self, now: Now, fx: &mut Effects) {
-        for queue in self.partitions.values_mut() {
+        for partition in &self.partitions.expired_or_resetting(now.monotonic) {
+            let queue = self.partitions.get_mut(partition).expect("it is indexed");
             // Batches stand in the order of their creation, so the first one is given up first.
             while queue.batches.front().is_some_and(|batch| batch.deadline <= now.monotonic) {
                 let batch = Self::remove(queue, 0);
@@ -374,19 +408,11 @@ impl Producer {
 
     /// When a batch has lingered, may be repeated, or is given up.
     pub(super) fn next_send_deadline(&self) -> Option<Timestamp> {
-        let hurry = self.hurry();
-        let deadlines = self.partitions.iter().flat_map(|(partition, queue)| {
-            let ready = queue.ready_at(&self.identity, &self.config, hurry);
-            let ready = ready.filter(|_| self.is_let_through(partition));
-            // Without a leader that can be reached, time alone does not help before the connection may be retried.
-            let ready = ready.and_then(|at| {
-                let leader = self.cluster.leader(&partition.topic, partition.partition)?;
-                self.cluster.can_send_at(&leader, at, self.config.max_in_flight)
-            });
-            let expiry = queue.batches.front().map(|batch| batch.deadline);
-            [ready, expiry]
-        });
-        deadlines.flatten().min()
+        // Without a leader that can be reached, time alone does not help before the connection may be retried.
+        let sendable = |(leader, at): (Option<&NodeRef>, Timestamp)| {
+            self.cluster.can_send_at(leader?, at, self.config.max_in_flight)
+        };
+        self.partitions.leaders().filter_map(sendable).chain(self.partitions.next_expiry()).min()
     }
 
     /// What must hold between two inputs.
@@ -399,6 +425,9 @@ impl Producer {
             "every buffered byte is owned"
         );
         assert!(self.buffered_bytes <= self.config.buffer_memory, "the buffer is bounded");
-        self.partitions.values().for_each(super::PartitionQueue::check);
+        let Self { config, cluster, identity, transaction, .. } = self;
+        let planner =
+            Planner { config, cluster, identity, transaction: transaction.as_ref(), hurry: self.hurry() };
+        self.partitions.check(|partition, queue| planner.plan(partition, queue));
     }
 }

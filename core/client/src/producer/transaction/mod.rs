@@ -161,8 +161,13 @@ impl Transaction {
 
     /// Whether batches of a partition may be sent now.
     pub(super) fn lets_through(&self, partition: &TopicPartition) -> bool {
+        self.gate().is_some() && (self.is_implicit() || self.partitions.contains(partition))
+    }
+
+    /// A value that changes whenever [`Transaction::lets_through`] changes for any partition. `None` if no batch may be sent.
+    pub(super) fn gate(&self) -> Option<usize> {
         let is_writing = matches!(self.state, State::Open | State::Ending { commits: true });
-        is_writing && (self.is_implicit() || self.partitions.contains(partition))
+        is_writing.then(|| if self.is_implicit() { usize::MAX } else { self.partitions.len() })
     }
 
     /// A batch is on its way.

@@ -17,9 +17,8 @@ use crate::cluster::Coordinated;
 use crate::producer::identity::ProducerIdAndEpoch;
 use crate::producer::{Effects, Producer, Tag};
 use crate::{Lane, NodeRef};
-use klamm_common::sorted::{SortedMap, SortedSet};
+use klamm_common::sorted::SortedMap;
 use klamm_common::time::{Now, Timestamp};
-use klamm_common::types::TopicPartition;
 
 /// The last version of AddPartitionsToTxn for clients; later ones are for leaders.
 const LAST_ADD_OF_CLIENTS: i16 = 3;
@@ -60,14 +59,6 @@ impl Producer {
         }
     }
 
-    /// Partitions with records that the coordinator has not heard of (version 1).
-    fn unknown_partitions(&self) -> SortedSet<TopicPartition> {
-        let transaction = self.transaction.as_ref().expect("asked of transactions");
-        let written = self.partitions.iter().filter(|(_, queue)| !queue.batches.is_empty());
-        let unknown = written.filter(|(partition, _)| !transaction.partitions.contains(partition));
-        unknown.map(|(partition, _)| partition.clone()).collect()
-    }
-
     /// What has to be asked of a coordinator now, if anything.
     fn next_step(&self) -> Option<Step> {
         let transaction = self.transaction.as_ref()?;
@@ -81,11 +72,9 @@ impl Producer {
         match transaction.state {
             State::Asking(_) => Some(Step::Init),
             State::Open | State::Ending { commits: true } => {
-                if !transaction.is_implicit() {
-                    let unknown = self.unknown_partitions();
-                    if !unknown.is_empty() {
-                        return Some(Step::AddPartitions(unknown));
-                    }
+                // In version 1, the coordinator must know a partition before its batches are sent.
+                if !self.partitions.held().is_empty() {
+                    return Some(Step::AddPartitions(self.partitions.held().clone()));
                 }
                 if let Some(offsets) = transaction.offsets.front() {
                     let is_part = transaction.is_implicit() || transaction.groups.contains(&offsets.group_id);
