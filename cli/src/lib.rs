@@ -4,6 +4,7 @@
 pub mod commands;
 pub mod completing;
 pub mod help;
+mod kafka_arguments;
 #[cfg(feature = "laboratory")]
 mod lab;
 #[cfg(feature = "laboratory")]
@@ -13,7 +14,7 @@ pub mod top;
 
 pub use klamm_cli_base::{
     access, client_properties, connection, console, consuming, context, exit, groups, hanging, health,
-    producing, properties, record_json, render, sharing, text, tokens, users, waiting, when,
+    producing, properties, record_json, render, sharing, stopping, text, tokens, users, waiting, when,
 };
 
 use std::ffi::OsString;
@@ -49,7 +50,7 @@ pub struct Klamm {
 /// Runs the command named by the process's arguments.
 pub fn main() -> ExitCode {
     completing::maybe_answer();
-    let arguments = with_tool_name(std::env::args_os().collect());
+    let mut arguments = with_tool_name(std::env::args_os().collect());
     let is_kafkas = is_kafkas(&arguments);
     if is_kafkas && arguments.iter().any(|argument| argument == "--version") {
         render::print_line(&format!("{KAFKA_VERSION} (klamm {})", env!("CARGO_PKG_VERSION")));
@@ -59,6 +60,15 @@ pub fn main() -> ExitCode {
     if let Some(failure) = missing_tool(&arguments) {
         logging::say(&failure.paint(color == ColorChoice::Always));
         return Exit::Failure.into();
+    }
+    if is_kafkas {
+        let ignored = kafka_arguments::normalize(&Klamm::command(), &mut arguments);
+        // The word may be part of a password, so it is not shown.
+        let count = ignored.iter().filter(|word| *word != klamm_core::security::acl::CLUSTER).count();
+        if count > 0 {
+            let words = render::counted(count, "argument");
+            logging::say(&format!("warning: ignoring {words} without an option, as Kafka's tool does"));
+        }
     }
     let command = || help::shorten(help::dress(Klamm::command())).color(color);
     let parsed = command().try_get_matches_from(arguments);

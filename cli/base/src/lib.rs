@@ -22,6 +22,7 @@ pub mod properties;
 pub mod record_json;
 pub mod render;
 pub mod sharing;
+pub mod stopping;
 pub mod text;
 pub mod tokens;
 pub mod users;

@@ -344,6 +344,38 @@ impl AdminSession {
 
     /// After `patience`, what is known by then is the answer.
     fn call_within(&mut self, call: AdminCall, patience: Option<Duration>) -> Result<AdminReply, Failure> {
+        self.call_or(call, patience, |_| None)
+    }
+
+    /// The reassignments in progress, or none if the user may not list them or the cluster cannot.
+    ///
+    /// Kafka: `TopicCommand.listAllReassignments`.
+    ///
+    /// # Errors
+    /// The call failed for another reason.
+    pub fn list_visible_reassignments(
+        &mut self,
+        partitions: BTreeSet<TopicPartition>,
+    ) -> Result<BTreeMap<TopicPartition, Reassignment>, Failure> {
+        let fallback = |error: &AdminError| match error {
+            AdminError::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) | AdminError::Unsupported(_) => {
+                Some(AdminReply::Reassignments(BTreeMap::new()))
+            }
+            _ => None,
+        };
+        match self.call_or(AdminCall::ListReassignments(Some(partitions)), None, fallback)? {
+            AdminReply::Reassignments(reassignments) => Ok(reassignments),
+            other => unreachable!("{other:?} answers another call"),
+        }
+    }
+
+    /// `fallback` may replace an error by a reply.
+    fn call_or(
+        &mut self,
+        call: AdminCall,
+        patience: Option<Duration>,
+        fallback: fn(&AdminError) -> Option<AdminReply>,
+    ) -> Result<AdminReply, Failure> {
         names::check_call(&call)?;
         let brokers = brokers_of(&call);
         let needed = match self.options.controllers {
@@ -383,7 +415,7 @@ impl AdminSession {
                 }
             }
         });
-        let result = result?.map_err(|error| self.failure(error, &brokers));
+        let result = result?.or_else(|error| fallback(&error).ok_or_else(|| self.failure(error, &brokers)));
         self.is_kept_waiting |= match &result {
             Ok(_) => patience.is_some_and(|patience| started.elapsed() >= patience),
             Err(failure) => failure.exit == Exit::Unreachable,

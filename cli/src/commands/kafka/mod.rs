@@ -122,9 +122,9 @@ pub(super) fn exactly_one(actions: &[(&str, bool)]) -> Result<(), Failure> {
 pub(super) fn print_columns(headers: &[&str], rows: &[Vec<String>]) {
     let width =
         |at: usize| rows.iter().map(|row| row[at].len()).chain([headers[at].len()]).max().unwrap_or(0);
+    let widths: Vec<usize> = (0..headers.len()).map(width).collect();
     let line = |cells: Vec<&str>| {
-        let padded =
-            cells.iter().enumerate().map(|(at, cell)| format!("{cell:<width$}\t", width = width(at)));
+        let padded = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}\t"));
         print_line(&padded.collect::<String>());
     };
     line(headers.to_vec());

@@ -198,7 +198,7 @@ impl KafkaTopics {
         let of_topic = |(name, topic): (&Str, &DescribedTopic)| partitions(name, topic);
         let names: BTreeSet<TopicPartition> = topics.iter().flat_map(of_topic).collect();
         let moving =
-            if names.is_empty() { BTreeMap::new() } else { admin.list_reassignments(Some(names))? };
+            if names.is_empty() { BTreeMap::new() } else { admin.list_visible_reassignments(names)? };
         let present: BTreeSet<i32> = match self.unavailable_partitions {
             true => {
                 admin.describe_cluster()?.brokers.iter().filter(|it| !it.is_fenced).map(|it| it.id).collect()

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::Args;
 use klamm_core::client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
+use klamm_core::config::parse_boolean;
 use klamm_wire::Str;
 use klamm_wire::batch::Codec;
 
@@ -97,16 +98,17 @@ impl LineReader {
         let mut given: BTreeMap<&str, &str> =
             properties.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         let mut take = |name: &str, default: &str| given.remove(name).unwrap_or(default).to_owned();
+        let is_true = |text: String| parse_boolean(&text) == Some(true);
         let reader = Self {
             topic: topic.into(),
-            parse_key: take("parse.key", "false") == "true",
+            parse_key: is_true(take("parse.key", "false")),
             key_separator: take("key.separator", "\t"),
-            parse_headers: take("parse.headers", "false") == "true",
+            parse_headers: is_true(take("parse.headers", "false")),
             headers_delimiter: take("headers.delimiter", "\t"),
             headers_separator: take("headers.separator", ","),
             headers_key_separator: take("headers.key.separator", ":"),
             null_marker: Some(take("null.marker", "")).filter(|marker| !marker.is_empty()),
-            ignore_error: take("ignore.error", "false") == "true",
+            ignore_error: is_true(take("ignore.error", "false")),
         };
         match given.keys().next() {
             None => Ok(reader),
@@ -233,7 +235,7 @@ mod tests {
     /// Goal: headers, key and value come apart as in Kafka's tool. Source: `LineMessageReaderTest`.
     #[test]
     fn a_line_is_cut_into_headers_key_and_value() {
-        let reader = reader(&[("parse.key", "true"), ("parse.headers", "true"), ("null.marker", "NULL")]);
+        let reader = reader(&[("parse.key", "True"), ("parse.headers", " TRUE "), ("null.marker", "NULL")]);
         let record = reader.parse(b"h0:v0,h1:NULL\tkey\tvalue\twith tab".to_vec()).unwrap();
         assert_eq!(record.key.as_deref(), Some(&b"key"[..]));
         assert_eq!(record.value.as_deref(), Some(&b"value\twith tab"[..]));
