@@ -20,10 +20,12 @@ use serde_json::{Value, json};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::record_json::record_as_json;
-use crate::render::print_line;
+use crate::render::{counted, print_line};
 
 /// Bytes that one compressed batch may grow to.
 const DECOMPRESSED_MAX: usize = 1 << 30;
+/// Damaged places that the final error lists.
+const PLACES_LISTED_MAX: usize = 10;
 
 /// Looks into data directories. No broker is needed; one that runs is not disturbed.
 #[derive(Debug, Args)]
@@ -70,14 +72,16 @@ pub(super) enum Shown {
 
 /// Shows files and directories, and whether they are whole.
 pub(super) fn dump(context: &Context, paths: &[PathBuf], records: Shown) -> Outcome {
-    let mut dump = Dump { is_json: context.is_json(), records, damaged: 0 };
+    let mut dump = Dump { is_json: context.is_json(), records, damaged: 0, places: Vec::new() };
     for path in paths {
         dump.path(path, true)?;
     }
-    match dump.damaged {
-        0 => Ok(()),
-        count => Err(Failure::new(Exit::Violation, format!("{count} places are damaged"), "see above")),
+    if dump.damaged == 0 {
+        return Ok(());
     }
+    let what = format!("the dump found {}", counted(dump.damaged, "damaged place"));
+    let more = if dump.damaged > dump.places.len() as u64 { "\n  ..." } else { "" };
+    Err(Failure::new(Exit::Violation, what, format!("\n  {}{more}", dump.places.join("\n  "))))
 }
 
 struct Dump {
@@ -85,6 +89,8 @@ struct Dump {
     records: Shown,
     /// Batches with a wrong checksum, torn ends, unreadable files.
     damaged: u64,
+    /// The first of them, for the last lines of the output.
+    places: Vec<String>,
 }
 
 impl Dump {
@@ -171,6 +177,9 @@ impl Dump {
 
     fn damage(&mut self, path: &Path, what: &str) {
         self.damaged += 1;
+        if self.places.len() < PLACES_LISTED_MAX {
+            self.places.push(format!("{}: {what}", path.display()));
+        }
         if self.is_json {
             print_line(&json!({"file": path.display().to_string(), "damaged": what}).to_string());
         } else {
@@ -204,10 +213,18 @@ impl Dump {
 
     fn segment(&mut self, path: &Path, bytes: Bytes) {
         let partition = partition_of(path);
+        let mut last_offset = None;
         for batch in batches(bytes) {
             match batch {
-                Ok(row) => self.batch(path, &partition, &row),
-                Err((position, error)) => self.damage(path, &format!("{error} (at position {position})")),
+                Ok(row) => {
+                    last_offset = Some(row.header.last_offset());
+                    self.batch(path, &partition, &row);
+                }
+                Err((position, error)) => {
+                    let after =
+                        last_offset.map(|offset| format!(", after offset {offset}")).unwrap_or_default();
+                    self.damage(path, &format!("{error} (at position {position}){after}"));
+                }
             }
         }
     }
@@ -218,8 +235,11 @@ impl Dump {
         } else {
             print_line(&row.to_string());
         }
+        let place = || {
+            format!("at position {}, in the batch with base offset {}", row.position, row.header.base_offset)
+        };
         if !row.is_valid {
-            self.damage(path, &format!("wrong checksum at position {}", row.position));
+            self.damage(path, &format!("wrong checksum {}", place()));
             return;
         }
         if self.records == Shown::Batches {
@@ -227,12 +247,12 @@ impl Dump {
         }
         let records = match row.view.records_decompressed(DECOMPRESSED_MAX) {
             Ok(records) => records,
-            Err(error) => return self.damage(path, &error.to_string()),
+            Err(error) => return self.damage(path, &format!("{error} {}", place())),
         };
         for record in records {
             match record {
                 Ok(record) => self.record(partition, row, record),
-                Err(error) => return self.damage(path, &error.to_string()),
+                Err(error) => return self.damage(path, &format!("{error} {}", place())),
             }
         }
     }
