@@ -52,6 +52,17 @@ fn exit_codes_tell_valid_invalid_and_unreadable() {
     assert_eq!(on(VALID, &["check", "--allow", "nothing"]).status.code(), Some(2));
 }
 
+#[test]
+fn a_history_without_records_is_not_called_valid() {
+    let register =
+        "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write, :value 1}\n";
+    for history in ["", register] {
+        let output = on(history, &["check"]);
+        assert_eq!(output.status.code(), Some(2), "{}", stdout(&output));
+        assert!(stderr(&output).contains("nothing to check"), "{}", stderr(&output));
+    }
+}
+
 /// Goal: a person can read what was lost, who says so, and the events themselves.
 #[test]
 fn a_report_names_anomaly_operations_and_events() {
