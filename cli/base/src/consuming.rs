@@ -19,6 +19,7 @@ use crate::exit::{Exit, Failure};
 use crate::logging::say;
 use crate::names;
 use crate::render::counted;
+use crate::stopping::StopRequest;
 use crate::waiting::watch;
 
 /// How long one poll waits, so that the other ends of a run are looked at in between.
@@ -86,6 +87,7 @@ pub fn consume(
     let in_group = matches!(source, Source::Topics(_));
     let mut client = spawn(runtime, Reader { consumer: Consumer::new(config, entropy()), in_group });
     watch(runtime, &client);
+    let stop = StopRequest::for_client();
     runtime.block_on(async {
         client
             .command(match source {
@@ -93,7 +95,7 @@ pub fn consume(
                 Source::Partitions(partitions) => ConsumerCommand::Assign(partitions),
             })
             .await;
-        let consumed = run(&mut client, until, &mut take).await;
+        let consumed = run(&mut client, until, &stop, &mut take).await;
         close(&mut client).await;
         consumed
     })
@@ -211,6 +213,7 @@ fn patience(reach: &ClusterOptions) -> Duration {
 async fn run(
     client: &mut Client<Reader>,
     until: &Until,
+    stop: &StopRequest,
     take: &mut impl FnMut(&ConsumerRecord) -> io::Result<()>,
 ) -> Result<Consumed, Failure> {
     let mut consumed = Consumed::default();
@@ -224,7 +227,7 @@ async fn run(
     };
     let mut stopped = pin!(async {
         tokio::select! {
-            _ = tokio::signal::ctrl_c() => Ok(()),
+            () = stop.requested() => Ok(()),
             failure = given_up => Err(failure),
         }
     });

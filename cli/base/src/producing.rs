@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use crate::connection::{ClusterOptions, entropy, runtime, spawn};
 use crate::exit::{Exit, Failure};
 use crate::names;
+use crate::stopping::StopRequest;
 use crate::waiting::watch;
 
 /// Bytes of a line, or a broker would not even read the request: its `socket.request.max.bytes`, if nobody has changed it.
@@ -125,8 +126,10 @@ pub fn produce_lines(
     watch(&runtime, &client);
     let (lines, lines_in) = mpsc::channel(LINES_WAITING_MAX);
     std::thread::spawn(move || read_lines(input, &lines));
+    let stop = StopRequest::for_client();
     runtime.block_on(async {
         let mut feed = Feed {
+            stop,
             lines: lines_in,
             tally: Tally::default(),
             sizes: HashMap::new(),
@@ -201,6 +204,7 @@ fn read_line(input: &mut impl BufRead, bytes_max: u64) -> io::Result<Option<Vec<
 
 /// From lines to the producer, with a bound on what is under way.
 struct Feed {
+    stop: StopRequest,
     lines: mpsc::Receiver<io::Result<Vec<u8>>>,
     tally: Tally,
     sizes: HashMap<u64, usize>,
@@ -220,12 +224,12 @@ impl Feed {
         tell: &mut impl FnMut(&ProducerOutcome),
         window: usize,
     ) -> Option<Failure> {
-        // Made once: one that comes while something else is looked at would be missed by the next.
-        let mut stopped = pin!(tokio::signal::ctrl_c());
+        let stop = self.stop.clone();
+        let mut stopped = pin!(stop.requested());
         loop {
             tokio::select! {
                 biased;
-                _ = &mut stopped => {
+                () = &mut stopped => {
                     self.tally.interrupted = true;
                     return None;
                 }

@@ -490,22 +490,9 @@ fn save_report(directory: &Path, report: &Report<'_>, extras: &Extras) -> Outcom
     save(&directory.join("index.html"), &page(report, extras))
 }
 
-/// Becomes true with the first Ctrl-C: runs that are under way are ended and reported. The second one ends the process.
+/// Becomes true with the first stop signal: runs in progress are finished and reported. The second one ends the process.
 pub(super) fn interruption() -> Arc<AtomicBool> {
-    let interrupted = Arc::new(AtomicBool::new(false));
-    let told = interrupted.clone();
-    std::thread::spawn(move || {
-        // Without signals the campaign is only less polite.
-        let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
-        runtime.block_on(async {
-            while tokio::signal::ctrl_c().await.is_ok() {
-                if told.swap(true, Ordering::Relaxed) {
-                    std::process::exit(Exit::Interrupted.code().into());
-                }
-            }
-        });
-    });
-    interrupted
+    crate::stopping::StopRequest::without_deadline().flag()
 }
 
 /// Threads: as many as were asked for, or all cores.

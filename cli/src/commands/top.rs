@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 use std::time::Duration;
 
 use clap::Args;
@@ -47,7 +47,7 @@ impl Top {
     pub(super) fn run(self, context: &Context) -> Outcome {
         self.cluster.knock()?;
         let admin = AdminSession::quiet(&self.cluster, "klamm-top")?;
-        let is_ended = end_by_signal(&admin);
+        let is_ended = crate::stopping::StopRequest::for_client().flag();
         let looks = watch(admin, Duration::from_secs(self.every.into()));
         let first = next(&looks)?;
         if context.is_json() || !io::stdout().is_terminal() {
@@ -106,26 +106,6 @@ impl Top {
         }
         Ok(())
     }
-}
-
-/// Becomes true when somebody ends the process: the terminal is to be left as it was then, too.
-fn end_by_signal(admin: &AdminSession) -> Arc<AtomicBool> {
-    let is_ended = Arc::new(AtomicBool::new(false));
-    #[cfg(unix)]
-    {
-        use tokio::signal::unix::{SignalKind, signal};
-        let _inside = admin.runtime.enter();
-        for kind in [SignalKind::terminate(), SignalKind::hangup()] {
-            let (is_ended, caught) = (Arc::clone(&is_ended), signal(kind));
-            admin.runtime.spawn(async move {
-                if let Ok(mut caught) = caught {
-                    caught.recv().await;
-                    is_ended.store(true, Ordering::Relaxed);
-                }
-            });
-        }
-    }
-    is_ended
 }
 
 /// Looks again and again on a thread of its own: a broker that does not answer keeps nobody from ending this.

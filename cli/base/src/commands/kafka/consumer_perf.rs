@@ -13,6 +13,7 @@ use crate::connection::{AdminSession, entropy, spawn, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::print_line;
+use crate::stopping::StopRequest;
 use crate::waiting::watch;
 use crate::when::{now_ms, show_time};
 
@@ -107,9 +108,10 @@ impl KafkaConsumerPerfTest {
         let mut client = spawn(&admin.runtime, Consumer::new(config, entropy()));
         watch(&admin.runtime, &client);
         let (started, started_ms) = (Instant::now(), now_ms());
+        let stop = StopRequest::for_client();
         let read = admin.runtime.block_on(async {
             client.command(ConsumerCommand::Subscribe(topics.into_iter().collect())).await;
-            let read = self.read(&mut client).await;
+            let read = self.read(&mut client, &stop).await;
             client.command(ConsumerCommand::Close).await;
             let closed =
                 async { while !matches!(client.outcome().await, Some(ConsumerOutcome::Closed) | None) {} };
@@ -121,7 +123,7 @@ impl KafkaConsumerPerfTest {
             let times = format!("{}, {}", kafka_time(started_ms), kafka_time(now_ms()));
             print_line(&figures(&times, read, read, started.elapsed()));
         }
-        Ok(())
+        stop.outcome()
     }
 
     fn topics(&self, admin: &mut AdminSession) -> Result<Vec<Str>, Failure> {
@@ -138,12 +140,16 @@ impl KafkaConsumerPerfTest {
         }
     }
 
-    async fn read(&self, client: &mut klamm_net::client::Client<Consumer>) -> Result<Read, Failure> {
+    async fn read(
+        &self,
+        client: &mut klamm_net::client::Client<Consumer>,
+        stop: &StopRequest,
+    ) -> Result<Read, Failure> {
         let interval = Duration::from_millis(self.reporting_interval);
         let (mut read, mut reported) = (Read::default(), Read::default());
         let (mut last, mut reported_at) = (Instant::now(), Instant::now());
         let mut without_partitions = Some(Instant::now());
-        while read.records < self.num_records {
+        while read.records < self.num_records && !stop.is_requested() {
             if last.elapsed() > Duration::from_millis(self.timeout) {
                 print_line(&format!(
                     "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can \

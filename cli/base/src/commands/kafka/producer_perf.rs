@@ -20,6 +20,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
 use crate::render::print_line;
+use crate::stopping::StopRequest;
 use crate::text;
 use crate::waiting::watch;
 
@@ -110,12 +111,13 @@ impl KafkaProducerPerfTest {
         let interval = Duration::from_millis(self.reporting_interval);
         let mut run =
             Run { client, sent: VecDeque::new(), all: Stats::new("", interval), steady: None, failed: None };
-        let done = runtime.block_on(run.write(&self, &mut payloads, is_transactional));
+        let stop = StopRequest::for_client();
+        let done = runtime.block_on(run.write(&self, &mut payloads, is_transactional, &stop));
         run.all.print_total();
         if let Some(steady) = &mut run.steady {
             steady.print_total();
         }
-        done
+        done.and(stop.outcome())
     }
 
     fn config(&self, options: &ClusterOptions) -> Result<ProducerConfig, Failure> {
@@ -193,6 +195,7 @@ impl Run {
         test: &KafkaProducerPerfTest,
         payloads: &mut Payloads,
         is_transactional: bool,
+        stop: &StopRequest,
     ) -> Outcome {
         let topic: Str = test.topic.as_str().into();
         let transaction = Duration::from_millis(test.transaction_duration_ms.unwrap_or(3_000));
@@ -205,7 +208,14 @@ impl Run {
         for index in 0..test.num_records {
             if test.throughput > 0.0 {
                 let due = started + Duration::from_secs_f64(index as f64 / test.throughput);
-                self.until(due).await;
+                tokio::select! {
+                    biased;
+                    () = self.until(due) => {}
+                    () = stop.requested() => {}
+                }
+            }
+            if stop.is_requested() {
+                break;
             }
             if index == test.warmup_records && index > 0 {
                 self.all.is_quiet = true;

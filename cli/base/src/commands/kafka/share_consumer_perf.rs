@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::print_line;
 use crate::sharing;
+use crate::stopping::StopRequest;
 use crate::waiting::watch;
 use crate::when::now_ms;
 
@@ -94,13 +95,13 @@ impl KafkaShareConsumerPerfTest {
         }
         let client_id = config.cluster.client_id.clone();
         let (started, started_ms, all) = (Instant::now(), now_ms(), Arc::new(AtomicU64::new(0)));
-        let test = Arc::new(self);
+        let (test, stop) = (Arc::new(self), StopRequest::for_client());
         let members: Vec<_> = (1..=test.threads)
             .map(|number| {
                 let client = spawn(&runtime, ShareConsumer::new(config.clone(), entropy()));
                 watch(&runtime, &client);
-                let (test, all) = (test.clone(), all.clone());
-                runtime.spawn(async move { test.read(client, number, &all).await })
+                let (test, all, stop) = (test.clone(), all.clone(), stop.clone());
+                runtime.spawn(async move { test.read(client, number, &all, &stop).await })
             })
             .collect();
         let mut total = Read::default();
@@ -115,7 +116,7 @@ impl KafkaShareConsumerPerfTest {
                 ));
             }
         }
-        if total.records < test.num_records {
+        if total.records < test.num_records && !stop.is_requested() {
             print_line(&format!(
                 "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can \
                  use the --timeout option to increase the timeout.",
@@ -123,7 +124,7 @@ impl KafkaShareConsumerPerfTest {
             ));
         }
         print_line(&figures(started_ms, total, total, started.elapsed()));
-        Ok(())
+        stop.outcome()
     }
 
     async fn read(
@@ -131,12 +132,14 @@ impl KafkaShareConsumerPerfTest {
         mut client: Client<ShareConsumer>,
         number: u16,
         all: &AtomicU64,
+        stop: &StopRequest,
     ) -> Result<Read, Failure> {
         client.command(ShareCommand::Subscribe([self.topic.as_str().into()].into())).await;
         let interval = Duration::from_millis(self.reporting_interval);
         let (mut read, mut last) = (Read::default(), Instant::now());
         let (mut reported, mut reported_at, mut reported_ms) = (read, last, now_ms());
         while all.load(Ordering::Relaxed) < self.num_records
+            && !stop.is_requested()
             && last.elapsed() <= Duration::from_millis(self.timeout)
         {
             client.command(ShareCommand::Poll { max_records: 500, timeout_ms: 100 }).await;
