@@ -21,6 +21,7 @@ mod connection;
 pub mod disk;
 pub mod frames;
 pub mod http;
+pub mod java;
 pub mod kerberos;
 pub mod limits;
 pub mod loggers;
