@@ -13,7 +13,10 @@ use klamm_core::client::admin::{AdminCall, AdminReply};
 use klamm_core::flaw::Flaw;
 
 use crate::Klamm;
+use crate::client_properties::ClientProperties;
 use crate::connection::{ClusterOptions, glance};
+use crate::connection_defaults::{Defaults, Given, describe};
+use crate::profiles::Profiles;
 
 /// Says that a shell asks, and which one.
 pub const VARIABLE: &str = "KLAMM_COMPLETE";
@@ -22,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Answers a shell that asks, and ends the process then.
 pub fn maybe_answer() {
-    CompleteEnv::with_factory(|| with_names(Klamm::command())).var(VARIABLE).complete();
+    CompleteEnv::with_factory(|| with_names(describe(Klamm::command()))).var(VARIABLE).complete();
 }
 
 /// The command with what may stand for its arguments.
@@ -48,6 +51,7 @@ fn names_of(path: &str, arg: &Arg) -> Option<fn() -> Vec<String>> {
     match (arg.get_id().as_str(), path.split(' ').next().unwrap_or_default()) {
         ("topic" | "topics", _) => Some(topics),
         ("name" | "names", "topic") if path != "topic create" => Some(topics),
+        ("profile", _) | ("name", "profile") => Some(profiles),
         ("group" | "groups", _) => Some(groups),
         #[cfg(feature = "laboratory")]
         ("name", "scenario") => Some(scenarios),
@@ -83,6 +87,10 @@ fn scenarios() -> Vec<String> {
     klamm_sim::scenario::all().into_iter().map(|scenario| scenario.name).collect()
 }
 
+fn profiles() -> Vec<String> {
+    Profiles::of_user().map(|profiles| profiles.names()).unwrap_or_default()
+}
+
 fn flaws() -> Vec<String> {
     Flaw::ALL.iter().map(|flaw| flaw.slug().to_owned()).collect()
 }
@@ -90,7 +98,13 @@ fn flaws() -> Vec<String> {
 /// The cluster that the line names so far.
 fn cluster() -> ClusterOptions {
     let words: Vec<String> = env::args().skip_while(|word| word != "--").skip(1).collect();
-    ClusterOptions::of(server_in(&words).unwrap_or("127.0.0.1:9092"))
+    let profile = words.windows(2).find(|pair| pair[0] == "--profile").map(|pair| pair[1].clone());
+    let given = Given { servers: server_in(&words).is_some(), config: false, profile };
+    let defaults = Defaults::resolve(given).unwrap_or_default();
+    let mut options =
+        ClusterOptions::of(server_in(&words).or(defaults.servers.as_deref()).unwrap_or("127.0.0.1:9092"));
+    options.properties = ClientProperties::read(defaults.config.as_deref(), &[]).unwrap_or_default();
+    options
 }
 
 fn server_in(words: &[String]) -> Option<&str> {

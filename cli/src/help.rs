@@ -151,6 +151,18 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         ],
     ),
     ("quota unset", &["klamm quota unset --user alice producer_byte_rate"]),
+    (
+        "profile",
+        &[
+            "klamm profile add prod -b kafka-1:9093 --command-config admin.properties",
+            "klamm profile use prod",
+        ],
+    ),
+    ("profile add", &["klamm profile add prod -b kafka-1:9093 --command-config admin.properties"]),
+    ("profile list", &["klamm profile list"]),
+    ("profile show", &["klamm profile show prod"]),
+    ("profile use", &["klamm profile use prod", "klamm profile use --none"]),
+    ("profile remove", &["klamm profile remove prod"]),
     ("log", &["klamm log dump klamm-data/orders-0"]),
     ("log dump", &["klamm log dump klamm-data/orders-0", "klamm log dump klamm-data/orders-0 --records"]),
     ("storage", &["klamm storage info -c server.properties"]),
@@ -214,7 +226,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
 /// The command with examples in front, and what all commands share at the end.
 #[must_use]
 pub fn dress(command: Command) -> Command {
-    dress_below(command, "")
+    dress_below(crate::connection_defaults::describe(command), "")
 }
 
 /// The same for the first page: Kafka's tools are named, and say themselves what they do.

@@ -3,12 +3,14 @@
 
 pub mod commands;
 pub mod completing;
+pub mod connection_defaults;
 pub mod help;
 mod kafka_arguments;
 #[cfg(feature = "laboratory")]
 mod lab;
 #[cfg(feature = "laboratory")]
 mod pages;
+pub mod profiles;
 pub mod throttling;
 pub mod top;
 
@@ -25,6 +27,7 @@ use clap::{ColorChoice, CommandFactory as _, FromArgMatches as _, Parser};
 use klamm_cli_base::logging;
 
 use crate::commands::Command;
+use crate::connection_defaults::Defaults;
 use crate::context::{Context, GlobalOptions};
 use crate::exit::{EXIT_CODES, Exit, Failure};
 
@@ -71,6 +74,14 @@ pub fn main() -> ExitCode {
         }
     }
     let command = || help::shorten(help::dress(Klamm::command())).color(color);
+    let defaults = match Defaults::of(command, &arguments) {
+        Ok(defaults) => defaults,
+        Err(failure) => {
+            logging::say(&failure.paint(color == ColorChoice::Always));
+            return ExitCode::from(failure.exit.code_of(is_kafkas));
+        }
+    };
+    let command = || defaults.apply(command());
     let parsed = command().try_get_matches_from(arguments);
     let parsed = parsed
         .and_then(|matches| Klamm::from_arg_matches(&matches).map_err(|error| error.format(&mut command())));

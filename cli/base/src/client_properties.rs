@@ -154,16 +154,18 @@ impl ClientProperties {
             pairs.extend(properties.pairs().map(|(key, value)| (key.to_owned(), value.to_owned())));
         }
         pairs.extend(more.iter().map(|(key, value)| (key.trim().to_owned(), value.trim().to_owned())));
-        let is_known = |key: &str| {
-            KNOWN.contains(&key)
-                || key.starts_with(TLS)
-                || WITHOUT_EFFECT.iter().any(|beginning| key.starts_with(beginning))
-        };
-        for (key, _) in pairs.iter().filter(|(key, _)| !is_known(key)) {
+        for (key, _) in pairs.iter().filter(|(key, _)| !Self::knows(key)) {
             say(&format!("{key} is no setting of a client and changes nothing"));
         }
         let properties = Self { pairs, tokens: Tokens::default() };
         properties.security_protocol().map(|_| properties)
+    }
+
+    /// Whether Kafka's clients have this key.
+    pub fn knows(key: &str) -> bool {
+        KNOWN.contains(&key)
+            || key.starts_with(TLS)
+            || WITHOUT_EFFECT.iter().any(|beginning| key.starts_with(beginning))
     }
 
     /// How the client logs in, if `security.protocol` says that it does.

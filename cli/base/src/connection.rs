@@ -66,7 +66,7 @@ pub struct ClusterOptions {
     /// The addresses are those of controllers.
     #[arg(skip)]
     pub controllers: bool,
-    /// A properties file for the client, as Kafka's tools take it: for a cluster with TLS or logins, for example
+    /// A client properties file, for TLS or SASL for example
     #[arg(
         long = "command-config",
         value_name = "FILE",
@@ -158,7 +158,11 @@ impl ClusterOptions {
         Ok(doors)
     }
 
-    fn addresses(&self) -> Result<Vec<(Str, u16)>, Failure> {
+    /// The hosts and ports of the bootstrap servers.
+    ///
+    /// # Errors
+    /// There is no address, or one is invalid.
+    pub fn addresses(&self) -> Result<Vec<(Str, u16)>, Failure> {
         let servers = self.bootstrap_server.iter().map(|server| server.trim());
         let protocol = self.properties.security_protocol()?;
         let addresses = servers.filter(|server| !server.is_empty()).map(|text| parse_address(text, protocol));

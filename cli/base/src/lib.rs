@@ -21,6 +21,7 @@ pub mod producing;
 pub mod properties;
 pub mod record_json;
 pub mod render;
+pub mod secrets;
 pub mod sharing;
 pub mod stopping;
 pub mod text;

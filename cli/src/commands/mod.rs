@@ -21,6 +21,7 @@ mod kafka;
 #[cfg(feature = "laboratory")]
 mod lab;
 mod manual;
+mod profile;
 mod quota;
 #[cfg(feature = "laboratory")]
 mod scenario;
@@ -84,6 +85,8 @@ commands! {
     Top(top::Top),
     /// Shows the cluster, moves and elects, kills nodes of `serve --nodes`
     Cluster(cluster::Cluster),
+    /// Saves connection settings under a name
+    Profile(profile::Profile),
     /// Looks into data directories
     Log(log::Log),
     /// Prepares data directories, and says whose they are
