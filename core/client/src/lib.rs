@@ -29,6 +29,7 @@ pub mod error;
 #[path = "../../src/testing/for_all.rs"]
 mod for_all;
 pub mod frames;
+pub mod operations;
 pub mod partitioner;
 pub mod pipeline;
 pub mod producer;

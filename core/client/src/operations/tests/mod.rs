@@ -1,0 +1,4 @@
+//! Seeded property tests and examples.
+
+mod placement;
+mod safety;
