@@ -206,6 +206,8 @@ pub enum Input {
     /// Somebody who reads figures wants to know where these logs end, most of them led elsewhere. Answered with
     /// [`Effect::Surveyed`], which repeats the number.
     Survey(u64, Vec<TopicIdPartition>),
+    /// Request the state of the quorum from its leader. The node keeps the response for `Node::quorum_report_after`.
+    DescribeQuorum,
 }
 
 /// What follows from a client's message of GSSAPI.

@@ -56,7 +56,7 @@ pub enum Happening {
     LeftIsr(BrokerId),
     /// A replica is in sync.
     JoinedIsr(BrokerId),
-    /// Partitions are being moved to other brokers, or that has ended.
+    /// A reassignment of partitions has started.
     ReplicasChanged,
     /// Topics were created.
     TopicCreated,
@@ -239,7 +239,9 @@ impl Timeline {
                 self.add(at, Happening::JoinedIsr(*new), Some(name.clone()), None);
             }
         }
-        if after.replicas != before.replicas {
+        // A reassignment changes the replicas when it starts and again when it ends. It counts once.
+        let has_ended = before.is_reassigned() && !after.is_reassigned();
+        if after.replicas != before.replicas && !has_ended {
             self.add(at, Happening::ReplicasChanged, Some(name), None);
         }
     }

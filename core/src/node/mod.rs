@@ -36,6 +36,7 @@ mod replication;
 mod settle;
 pub(crate) mod shares;
 mod stop;
+mod stop_check;
 mod survey;
 mod synced_offsets;
 #[cfg(test)]
@@ -73,6 +74,8 @@ use crate::time::{Now, Timestamp};
 use crate::timer::{Timer, Timers};
 use crate::transaction::TransactionCoordinator;
 use crate::types::{BrokerId, LeaderEpoch, METADATA_PARTITION, TopicIdPartition, TopicPartition};
+
+pub use stop_check::StopView;
 
 pub(crate) use access::FilteredRequest;
 pub(crate) use agenda::{Agenda, Next, Sender, Task};
@@ -204,6 +207,7 @@ pub struct Node {
     departed: Aside<SortedMap<Str, Traffic>>,
     /// What other leaders were asked for those who read figures.
     surveys: survey::Surveys,
+    quorum_reports: stop_check::QuorumReports,
     /// How far an orderly stop has come.
     leaving: stop::Leaving,
     /// Whether the other controllers know what this one can do.
@@ -265,6 +269,7 @@ impl Node {
             agenda: Agenda::default(),
             departed: Aside::default(),
             surveys: survey::Surveys::default(),
+            quorum_reports: stop_check::QuorumReports::default(),
             leaving: stop::Leaving::default(),
             controller_registration: ControllerRegistration::default(),
         }
@@ -309,6 +314,7 @@ impl Node {
             Input::Negotiated(ticket, negotiated) => api::negotiated(self, now, fx, ticket, negotiated),
             Input::TokenChecked(ticket, checked) => api::token_checked(self, now, fx, ticket, checked),
             Input::Survey(number, partitions) => self.begin_survey(now, fx, number, partitions),
+            Input::DescribeQuorum => self.request_quorum_report(now, fx),
         }
         self.expire(now, fx);
         self.settle(now, fx);

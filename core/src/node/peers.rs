@@ -46,6 +46,8 @@ pub(crate) enum PeerCall {
     Directories(Vec<(TopicIdPartition, Place)>),
     /// Where logs begin or end, for the survey of this number.
     Ends(u64, End),
+    /// The state of the quorum, for a stop check.
+    QuorumReport,
 }
 
 /// The answer is lost; what was asked for may have happened or not.
@@ -131,6 +133,7 @@ impl Node {
             PeerCall::Shares(questions) => self.on_share_answer(now, fx, questions, answer),
             PeerCall::Verification(asked) => self.on_verification_answer(now, fx, asked, answer),
             PeerCall::Ends(number, end) => self.on_survey_answer(fx, number, end, answer),
+            PeerCall::QuorumReport => self.on_quorum_report(answer),
         }
     }
 

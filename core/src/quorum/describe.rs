@@ -20,6 +20,15 @@ use crate::time::Now;
 use crate::types::{BrokerId, METADATA_TOPIC};
 
 impl Quorum {
+    /// Whether this node leads, or its leader has responded to its fetches and is not in doubt.
+    pub(crate) fn is_in_touch_with_leader(&self) -> bool {
+        match &self.role {
+            Role::Leader(_) => true,
+            Role::Follower(follower) => follower.has_fetched,
+            _ => false,
+        }
+    }
+
     /// Where voters are found by a listener of this name.
     pub(crate) fn voter_addresses(&self, listener: &str) -> Vec<(BrokerId, Address)> {
         let voters = self.voters.latest().voters.0.iter();

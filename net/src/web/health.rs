@@ -7,12 +7,14 @@ use crate::platform::Platform;
 
 /// Whether clients are served; else the reason, with status 503.
 pub(super) async fn ready<P: Platform>(window: Window<P>) -> (StatusCode, String) {
-    let readiness = match window.look(|node| node.readiness()).await {
+    let readiness = match window.look(|node| node.readiness().map(|()| node.has_active_controller())).await {
         Some(readiness) => readiness,
         None => Err("its logic does not answer".to_owned()),
     };
     match readiness {
-        Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
+        Ok(true) => (StatusCode::OK, "ready\n".to_owned()),
+        // The broker still serves its partitions. A failed probe would take every node out of service at once.
+        Ok(false) => (StatusCode::OK, "ready, but no active controller is reachable\n".to_owned()),
         Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
     }
 }

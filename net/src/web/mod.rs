@@ -6,6 +6,7 @@
 
 mod burrow;
 mod health;
+mod safe_to_stop;
 mod window;
 
 use std::io;
@@ -158,11 +159,13 @@ fn router<P: Platform>(
     pages: Option<Router>,
     is_local: bool,
 ) -> Router {
+    let stopping = window.clone();
     let (ready, metrics) = (window.clone(), Metrics::new(window, meters));
     let burrow = burrow::router(&metrics);
     let router = Router::new()
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(move || health::ready(ready.clone())))
+        .route("/safe-to-stop", get(move |uri| safe_to_stop::answer(stopping.clone(), uri)))
         .route("/metrics", get(move || tell(metrics.clone())))
         .merge(burrow)
         .merge(pages.unwrap_or_default());

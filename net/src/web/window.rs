@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use klamm_core::edge::Input;
 use klamm_core::figures::EndOffsets;
 use klamm_core::node::Node;
 use klamm_core::types::TopicIdPartition;
@@ -81,6 +82,13 @@ impl<P: Platform> Window<P> {
     ) -> Option<Vec<(TopicIdPartition, EndOffsets)>> {
         let (found, finding) = oneshot::channel();
         self.ask(Arrival::Survey(partitions, found), finding, &AtomicUsize::new(0)).await
+    }
+
+    /// Passes an input to the node. `None` as above.
+    pub(crate) async fn send(&self, input: Input) -> Option<()> {
+        let (done, answer) = oneshot::channel();
+        let _ = done.send(());
+        self.ask(Arrival::Input(input), answer, &AtomicUsize::new(0)).await
     }
 
     /// Waits for an answer as long as `steps` are made on the way to it.

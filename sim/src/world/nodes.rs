@@ -145,7 +145,8 @@ impl World {
             | Input::Worked(..)
             | Input::Negotiated(..)
             | Input::TokenChecked(..)
-            | Input::Survey(..) => {}
+            | Input::Survey(..)
+            | Input::DescribeQuorum => {}
         }
         process.proposed = proposed_by(&input);
         let worked = match &input {

@@ -1,0 +1,74 @@
+//! `GET /safe-to-stop`: whether this node can be stopped now, for rolling restarts.
+//!
+//! The route needs no authentication, so the response has counts and node ids, but no topic names.
+
+use std::time::Duration;
+
+use axum::http::header::CACHE_CONTROL;
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse as _, Response};
+use klamm_core::client::operations::quorum::Liveness;
+use klamm_core::edge::Input;
+use klamm_core::node::Node;
+use klamm_wire::ErrorCode;
+
+use super::Window;
+use crate::platform::Platform;
+
+/// The interval between two DescribeQuorum requests.
+const POLL: Duration = Duration::from_millis(100);
+const NO_RESPONSE: &str = "the node does not respond";
+const NOT_AUTHORIZED: &str = "the controller denied DescribeQuorum; grant this node's principal the Describe permission on the cluster";
+
+/// Status 200 if the node can be stopped; otherwise 503 with one reason per line.
+pub(super) async fn answer<P: Platform>(window: Window<P>, uri: Uri) -> Response {
+    let accept_downtime = match uri.query().unwrap_or_default() {
+        "" | "accept-downtime=false" => false,
+        "accept-downtime" | "accept-downtime=true" => true,
+        _ => {
+            let why = "invalid query: the only parameter is accept-downtime=true\n";
+            return (StatusCode::BAD_REQUEST, why).into_response();
+        }
+    };
+    let reasons = reasons(&window, accept_downtime).await.unwrap_or_else(|why| vec![why.to_owned()]);
+    let (status, text) = if reasons.is_empty() {
+        (StatusCode::OK, "safe to stop\n".to_owned())
+    } else {
+        (StatusCode::SERVICE_UNAVAILABLE, format!("not safe to stop:\n- {}\n", reasons.join("\n- ")))
+    };
+    (status, [(CACHE_CONTROL, "no-store")], text).into_response()
+}
+
+async fn reasons<P: Platform>(
+    window: &Window<P>,
+    accept_downtime: bool,
+) -> Result<Vec<String>, &'static str> {
+    let liveness = liveness(window).await?;
+    let view = window.look(Node::stop_view).await.ok_or(NO_RESPONSE)?;
+    Ok(view.reasons(liveness.as_ref(), accept_downtime).iter().map(ToString::to_string).collect())
+}
+
+/// Collects reports of the quorum's leader until every node is confirmed or the time is up. `None` if no report came.
+async fn liveness<P: Platform>(window: &Window<P>) -> Result<Option<Liveness>, &'static str> {
+    let platform = window.platform();
+    let deadline = platform.now().monotonic.after(Duration::from_millis(Liveness::WINDOW_MS));
+    let earlier = window.look(Node::quorum_reports_requested).await.ok_or(NO_RESPONSE)?;
+    let mut liveness: Option<Liveness> = None;
+    loop {
+        window.send(Input::DescribeQuorum).await.ok_or(NO_RESPONSE)?;
+        platform.sleep_until(platform.now().monotonic.after(POLL)).await;
+        let report = window.look(move |node| node.quorum_report_after(earlier)).await.ok_or(NO_RESPONSE)?;
+        match (report, &mut liveness) {
+            (Some(Ok(report)), Some(liveness)) => liveness.update(report),
+            (Some(Ok(report)), None) => liveness = Some(Liveness::new(report)),
+            (Some(Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)), _) => return Err(NOT_AUTHORIZED),
+            (Some(Err(_)), _) => liveness = None,
+            (None, _) => {}
+        }
+        let evidence = liveness.clone();
+        let is_confirmed = move |node: &Node| evidence.is_some_and(|it| node.is_confirmed_by(&it));
+        if platform.now().monotonic >= deadline || window.look(is_confirmed).await.ok_or(NO_RESPONSE)? {
+            return Ok(liveness);
+        }
+    }
+}
