@@ -112,6 +112,13 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("cluster move", &["klamm cluster move orders:0 --broker 1 --to /disk2 --wait"]),
     ("cluster add-controller", &["klamm cluster add-controller --config server.properties"]),
     ("cluster remove-controller", &["klamm cluster remove-controller 1"]),
+    ("cluster replace-controller", &["klamm cluster replace-controller 3"]),
+    ("cluster safe-to-stop", &["klamm cluster safe-to-stop 2", "klamm cluster safe-to-stop 2 --wait 600"]),
+    ("cluster balance", &["klamm cluster balance --dry-run", "klamm cluster balance --throttle 50000000"]),
+    (
+        "cluster decommission",
+        &["klamm cluster decommission 3 --dry-run", "klamm cluster decommission 3 --throttle 50000000"],
+    ),
     ("cluster unregister", &["klamm cluster unregister 3"]),
     ("cluster nodes", &["klamm cluster nodes"]),
     ("cluster kill", &["klamm cluster kill 3"]),

@@ -13,6 +13,7 @@ mod pages;
 pub mod profiles;
 pub mod throttling;
 pub mod top;
+mod topic_configs;
 
 pub use klamm_cli_base::{
     access, client_properties, connection, console, consuming, context, exit, groups, hanging, health,

@@ -14,6 +14,7 @@ use klamm_wire::Str;
 use crate::connection::{AdminSession, all_or_failure};
 use crate::exit::{Failure, Outcome};
 use crate::logging::say;
+use crate::topic_configs;
 
 const SIDES: [&str; 2] = ["leader", "follower"];
 const DIRECTORY_RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
@@ -63,7 +64,7 @@ fn lists(moves: &BTreeMap<TopicPartition, Move>) -> BTreeMap<Str, [String; 2]> {
 }
 
 /// Copies what these moves need no faster than this, in bytes per second of each broker. One that is away is named and left
-/// out: it copies nothing.
+/// out: it copies nothing. Replicas that are already throttled stay so. A broker has one rate, which the latest call sets.
 ///
 /// # Errors
 /// Something is to be moved to a broker that does not exist, or a broker does not answer; nothing is throttled then.
@@ -73,13 +74,13 @@ pub fn set(admin: &mut AdminSession, moves: &BTreeMap<TopicPartition, Move>, rat
     let concerned = moves.values().flat_map(|one| one.sources.union(&one.destinations)).copied().collect();
     let (present, away) = present(admin, concerned)?;
     for broker in away {
-        say(&format!("broker {broker} is away and not throttled"));
+        say(&format!("broker {broker} is down and is not throttled"));
     }
     let throttled = set_all(admin, moves, &present, rate);
     if throttled.is_err() {
         // Half a throttle would stay, and nobody would know. What cannot be taken back was perhaps never set.
-        let _ = clear_topics(admin, &moves.keys().map(|name| name.topic.clone()).collect());
-        let _ = clear_brokers(admin, &present);
+        let moving = admin.list_reassignments(None).unwrap_or_default();
+        let _ = release(admin, &moves.keys().filter(|name| !moving.contains_key(name)).cloned().collect());
     }
     throttled
 }
@@ -90,15 +91,173 @@ fn set_all(
     brokers: &BTreeSet<i32>,
     rate: u64,
 ) -> Outcome {
-    for (topic, lists) in lists(moves) {
-        let changes = SIDES.iter().zip(lists).filter(|(_, list)| !list.is_empty());
-        let changes = changes.map(|(side, list)| ConfigChange::Set(replicas_of(side), list.into()));
-        alter(admin, ConfigResourceType::Topic, topic, changes.collect())?;
+    let lists = lists(moves);
+    let current = read_lists(admin, lists.keys())?;
+    for (topic, lists) in lists {
+        let has_all =
+            |side: usize| current.get(&topic).is_some_and(|lists| lists[side].contains(&Entry::All));
+        let changes =
+            lists.into_iter().enumerate().filter(|(side, list)| !list.is_empty() && !has_all(*side));
+        let changes: Vec<_> =
+            changes.map(|(side, list)| ConfigChange::Append(replicas_of(SIDES[side]), list.into())).collect();
+        alter(admin, ConfigResourceType::Topic, topic, changes)?;
     }
     for broker in brokers {
         let changes =
             SIDES.iter().map(|side| ConfigChange::Set(rate_of(side), rate.to_string().as_str().into()));
         alter(admin, ConfigResourceType::Broker, broker.to_string().as_str().into(), changes.collect())?;
+    }
+    Ok(())
+}
+
+/// An element of a topic's `*.replication.throttled.replicas`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Entry {
+    /// `*`.
+    All,
+    Replica {
+        partition: i32,
+        broker: i32,
+    },
+}
+
+impl Entry {
+    fn parse(text: &str) -> Option<Self> {
+        match text.trim().split_once(':') {
+            Some((partition, broker)) => {
+                Some(Self::Replica { partition: partition.parse().ok()?, broker: broker.parse().ok()? })
+            }
+            None => (text.trim() == "*").then_some(Self::All),
+        }
+    }
+
+    fn text(self) -> String {
+        match self {
+            Self::All => "*".to_owned(),
+            Self::Replica { partition, broker } => format!("{partition}:{broker}"),
+        }
+    }
+
+    fn partition(self, topic: &Str) -> Option<TopicPartition> {
+        let Self::Replica { partition, .. } = self else { return None };
+        Some(TopicPartition { topic: topic.clone(), partition })
+    }
+}
+
+/// The throttled replicas of these topics, in the order of [`SIDES`].
+fn read_lists<'a>(
+    admin: &mut AdminSession,
+    topics: impl IntoIterator<Item = &'a Str>,
+) -> Result<BTreeMap<Str, [Vec<Entry>; 2]>, Failure> {
+    let keys = SIDES.map(replicas_of);
+    let parse = |list: Option<Str>| list.unwrap_or_default().split(',').filter_map(Entry::parse).collect();
+    let values = topic_configs::read(admin, topics, [&*keys[0], &*keys[1]])?;
+    Ok(values.into_iter().map(|(topic, lists)| (topic, lists.map(parse))).collect())
+}
+
+/// The partitions of these topics that are throttled individually, with the brokers whose replicas are listed.
+pub(crate) fn throttled<'a>(
+    admin: &mut AdminSession,
+    topics: impl IntoIterator<Item = &'a Str>,
+) -> Result<BTreeMap<TopicPartition, BTreeSet<i32>>, Failure> {
+    let mut found: BTreeMap<_, BTreeSet<i32>> = BTreeMap::new();
+    for (topic, lists) in read_lists(admin, topics)? {
+        for entry in lists.into_iter().flatten() {
+            if let Entry::Replica { partition, broker } = entry {
+                found.entry(TopicPartition { topic: topic.clone(), partition }).or_default().insert(broker);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Undoes [`set`] for these partitions. Other partitions stay throttled, and so does a topic whose list is `*`.
+pub(crate) fn release(admin: &mut AdminSession, partitions: &BTreeSet<TopicPartition>) -> Outcome {
+    let topics = partitions.iter().map(|name| name.topic.clone()).collect();
+    remove(admin, &topics, |topic, entry| entry.partition(topic).is_some_and(|it| partitions.contains(&it)))
+        .map(drop)
+}
+
+/// Like [`release`], but also removes `*`, so that these partitions are certain to be unthrottled.
+pub(crate) fn lift(admin: &mut AdminSession, partitions: &BTreeSet<TopicPartition>) -> Outcome {
+    let topics = partitions.iter().map(|name| name.topic.clone()).collect();
+    let brokers = remove(admin, &topics, |topic, entry| {
+        entry.partition(topic).is_none_or(|it| partitions.contains(&it))
+    })?;
+    clear_idle_directories(admin, &brokers)
+}
+
+/// Removes the throttles of these topics that no reassignment in progress uses. Returns the brokers whose rates were removed.
+pub(crate) fn release_finished(
+    admin: &mut AdminSession,
+    topics: &BTreeSet<Str>,
+) -> Result<BTreeSet<i32>, Failure> {
+    let moving = admin.list_reassignments(None)?;
+    let brokers = remove(admin, topics, |topic, entry| match entry.partition(topic) {
+        Some(name) => !moving.contains_key(&name),
+        None => moving.keys().all(|name| name.topic != *topic),
+    })?;
+    let all = all_brokers(admin)?;
+    clear_idle_directories(admin, &all)?;
+    Ok(brokers)
+}
+
+/// Removes entries from the lists of these topics, and then the rates of the brokers that no remaining entry needs, in these
+/// topics or in any that is being reassigned. Returns those brokers.
+fn remove(
+    admin: &mut AdminSession,
+    topics: &BTreeSet<Str>,
+    is_removed: impl Fn(&Str, Entry) -> bool,
+) -> Result<BTreeSet<i32>, Failure> {
+    if topics.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let mut relevant = topics.clone();
+    relevant.extend(admin.list_reassignments(None)?.into_keys().map(|name| name.topic));
+    let mut unneeded = all_brokers(admin)?;
+    for (topic, lists) in read_lists(admin, &relevant)? {
+        let is_named = topics.contains(&topic);
+        let mut changes = Vec::new();
+        for (side, list) in SIDES.iter().zip(lists) {
+            let (removed, kept): (Vec<_>, Vec<_>) =
+                list.into_iter().partition(|it| is_named && is_removed(&topic, *it));
+            if is_named && kept.is_empty() {
+                changes.push(ConfigChange::Unset(replicas_of(side)));
+            } else if !removed.is_empty() {
+                let removed: Vec<String> = removed.into_iter().map(Entry::text).collect();
+                changes.push(ConfigChange::Subtract(replicas_of(side), removed.join(",").into()));
+            }
+            for entry in kept {
+                match entry {
+                    Entry::All => unneeded.clear(),
+                    Entry::Replica { broker, .. } => drop(unneeded.remove(&broker)),
+                }
+            }
+        }
+        alter(admin, ConfigResourceType::Topic, topic, changes)?;
+    }
+    // A broker that is down keeps its rate, which has no effect without throttled replicas.
+    let (present, _) = present(admin, unneeded)?;
+    for broker in &present {
+        let changes = SIDES.iter().map(|side| ConfigChange::Unset(rate_of(side))).collect();
+        alter(admin, ConfigResourceType::Broker, broker.to_string().as_str().into(), changes)?;
+    }
+    Ok(present)
+}
+
+/// Removes the limit for moves between log directories from those of these brokers that have no such move in progress.
+fn clear_idle_directories(admin: &mut AdminSession, brokers: &BTreeSet<i32>) -> Outcome {
+    // Controllers cannot describe log directories; the limits stay then.
+    let (directories, _) = admin.describe_log_dirs_soon().unwrap_or_default();
+    for (broker, directories) in directories.iter().filter(|(broker, _)| brokers.contains(broker)) {
+        if directories
+            .iter()
+            .flat_map(|directory| directory.replicas.values())
+            .all(|replica| !replica.is_future)
+        {
+            let change = ConfigChange::Unset(DIRECTORY_RATE.into());
+            alter(admin, ConfigResourceType::Broker, broker.to_string().as_str().into(), vec![change])?;
+        }
     }
     Ok(())
 }
@@ -137,7 +296,7 @@ fn is_present(broker: &ClusterBroker) -> bool {
 pub fn clear_brokers(admin: &mut AdminSession, brokers: &BTreeSet<i32>) -> Outcome {
     let (present, away) = present(admin, brokers.clone())?;
     for broker in away {
-        say(&format!("broker {broker} is away and keeps its throttle, if it has one"));
+        say(&format!("broker {broker} is down and keeps its throttle rate, if it has one"));
     }
     for broker in present {
         let rates = SIDES.iter().map(|side| rate_of(side)).chain([DIRECTORY_RATE.into()]);

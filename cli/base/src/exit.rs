@@ -9,7 +9,7 @@ Exit codes:
   0  it worked
   1  it failed; stderr says what, why and the next step
   2  the command line, a configuration file or a history is wrong
-  3  a check found a violation (sim, jepsen, lab)
+  3  a check found a violation (sim, jepsen, lab, cluster safe-to-stop)
   4  no broker could be reached in time; trying again may help
   130  interrupted";
 

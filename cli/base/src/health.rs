@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_core::client::admin::{
     ClusterBroker, ClusterDescription, DescribedPartition, DescribedTopic, QuorumDescription, QuorumReplica,
 };
+use klamm_core::client::operations::quorum::{current_replica, leader_time_ms, replacement, voter};
 use klamm_wire::Str;
 
 use crate::render::counted;
@@ -71,12 +72,11 @@ pub fn members<'a>(
     loads: &BTreeMap<i32, Load>,
 ) -> Vec<Member<'a>> {
     let replicas = quorum.into_iter().flat_map(|quorum| quorum.voters.iter().chain(&quorum.observers));
-    let replicas: BTreeMap<i32, &QuorumReplica> = replicas.map(|replica| (replica.id, replica)).collect();
     let brokers: BTreeMap<i32, &ClusterBroker> =
         cluster.brokers.iter().map(|broker| (broker.id, broker)).collect();
-    let ids: BTreeSet<i32> = brokers.keys().chain(replicas.keys()).copied().collect();
+    let ids: BTreeSet<i32> = brokers.keys().copied().chain(replicas.map(|replica| replica.id)).collect();
     let member = |id: i32| {
-        let known = quorum.zip(replicas.get(&id));
+        let known = quorum.and_then(|quorum| Some((quorum, current_replica(quorum, id)?)));
         Member {
             id,
             broker: brokers.get(&id).copied(),
@@ -98,11 +98,34 @@ pub fn lag(quorum: &QuorumDescription, replica: &QuorumReplica) -> Option<i64> {
 fn role(quorum: &QuorumDescription, id: i32) -> &'static str {
     if quorum.leader == id {
         "leader"
-    } else if quorum.voters.iter().any(|voter| voter.id == id) {
+    } else if voter(quorum, id).is_some() && replacement(quorum, id).is_none() {
         "voter"
     } else {
         "observer"
     }
+}
+
+/// A voter that has not fetched for this long is reported as down. Running voters fetch twice a second.
+const SILENT_MS: i64 = 5_000;
+
+/// One sentence for each voter that cannot vote, with the remedy.
+pub fn quorum_warnings(quorum: &QuorumDescription) -> Vec<String> {
+    let warning = |voter: &QuorumReplica| {
+        let id = voter.id;
+        let silent_ms = leader_time_ms(quorum) - voter.last_fetch_ms;
+        if replacement(quorum, id).is_some() {
+            Some(format!(
+                "Node {id} has a new disk and cannot vote. Run `klamm cluster replace-controller {id}`."
+            ))
+        } else if voter.last_fetch_ms < 0 {
+            Some(format!("Voter {id} has not fetched from the active controller. Check that it is running."))
+        } else if silent_ms > SILENT_MS {
+            Some(format!("Voter {id} has not fetched for {} s. Check that it is running.", silent_ms / 1000))
+        } else {
+            None
+        }
+    };
+    quorum.voters.iter().filter(|voter| voter.id != quorum.leader).filter_map(warning).collect()
 }
 
 impl Ills {

@@ -256,7 +256,32 @@ impl AdminSession {
     /// # Errors
     /// The call as a whole failed.
     pub fn describe_quorum_soon(&mut self) -> Result<Option<QuorumDescription>, Failure> {
-        match self.call_within(AdminCall::DescribeQuorum, Some(PATIENCE))? {
+        self.describe_quorum_within(PATIENCE)
+    }
+
+    /// The configurations that brokers return promptly; the others are left out.
+    ///
+    /// # Errors
+    /// The call as a whole failed.
+    pub fn describe_configs_soon(
+        &mut self,
+        resources: Vec<ConfigResource>,
+    ) -> Result<BTreeMap<ConfigResource, Result<Vec<ConfigEntry>, ApiError>>, Failure> {
+        match self.call_within(AdminCall::DescribeConfigs(resources), Some(PATIENCE))? {
+            AdminReply::Configs(configs) => Ok(configs),
+            other => unreachable!("{other:?} answers another call"),
+        }
+    }
+
+    /// The state of the quorum, or `None` if no active controller responds within `patience`.
+    ///
+    /// # Errors
+    /// The call as a whole failed.
+    pub fn describe_quorum_within(
+        &mut self,
+        patience: Duration,
+    ) -> Result<Option<QuorumDescription>, Failure> {
+        match self.call_within(AdminCall::DescribeQuorum, Some(patience))? {
             AdminReply::Quorum(quorum) => Ok(Some(quorum).filter(|quorum| !quorum.voters.is_empty())),
             other => unreachable!("{other:?} answers another call"),
         }

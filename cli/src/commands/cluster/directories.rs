@@ -13,7 +13,7 @@ use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
-use crate::render::human_bytes;
+use crate::render::{counted, human_bytes, print_line};
 
 /// How often a wait looks whether it is over.
 const LOOK: Duration = Duration::from_millis(200);
@@ -56,9 +56,15 @@ impl Move {
         let names: BTreeSet<TopicPartition> = wanted.into_keys().collect();
         let targets = names.iter().map(|name| (name.clone(), to.clone())).collect();
         let results = admin.alter_replica_log_dirs(self.broker, targets)?;
-        told(context, &results, |result| outcome_word(result, "moving"));
-        refused("not everything is moving", results, |_| true)?;
-        if self.wait { self.wait_for(admin, &names, &to) } else { Ok(()) }
+        let waits = self.wait && results.values().all(Result::is_ok);
+        if waits {
+            self.wait_for(admin, &names, &to)?;
+        }
+        told(context, &results, |result| outcome_word(result, if waits { "moved" } else { "moving" }));
+        if waits && !context.is_json() {
+            print_line(&format!("{} moved to {to}.", counted(names.len(), "replica")));
+        }
+        refused("not everything is moving", results, |_| true)
     }
 
     fn is_target(&self, dir: &LogDir) -> bool {

@@ -2,13 +2,15 @@
 
 use clap::Args;
 use klamm_core::client::admin::{FeatureDescription, FeatureDirection, FeatureUpdate};
+use klamm_core::client::operations::quorum::is_static;
 use klamm_wire::Str;
 use serde_json::{Value, json};
 
+use super::state::Nodes;
 use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
-use crate::render::{print_json, print_table};
+use crate::render::{joined, print_json, print_table};
 
 /// Shows or changes the levels of features.
 #[derive(Debug, Args)]
@@ -22,6 +24,9 @@ pub(super) struct Features {
     /// Only check whether it could be done
     #[arg(long, requires = "set")]
     validate_only: bool,
+    /// Upgrade kraft.version even if a voter is down
+    #[arg(long, requires = "set")]
+    force: bool,
 }
 
 /// Reads `FEATURE=LEVEL`.
@@ -36,6 +41,9 @@ pub(in crate::commands) fn parse_level(text: &str) -> Result<(String, i16), Stri
 
 impl Features {
     pub(super) fn run(self, context: &Context, admin: &mut AdminSession) -> Outcome {
+        if !self.force && self.set.iter().any(|(name, level)| name == "kraft.version" && *level > 0) {
+            check_voters(admin)?;
+        }
         if !self.set.is_empty() {
             let direction =
                 if self.downgrade { FeatureDirection::SafeDowngrade } else { FeatureDirection::Upgrade };
@@ -49,6 +57,19 @@ impl Features {
         show(context, &admin.describe_features()?);
         Ok(())
     }
+}
+
+/// The upgrade records each voter's directory id for good, and the leader may only remember an old one of a voter that is down.
+fn check_voters(admin: &mut AdminSession) -> Outcome {
+    let what = "cannot upgrade kraft.version";
+    let liveness = Nodes::settled(admin, what)?.liveness;
+    let lagging = liveness.lagging_voters();
+    if lagging.is_empty() || !is_static(liveness.quorum()) {
+        return Ok(());
+    }
+    let (noun, verb) = if lagging.len() == 1 { ("voter", "is") } else { ("voters", "are") };
+    let why = format!("{noun} {} {verb} down or behind, and the upgrade cannot be undone", joined(&lagging));
+    Err(Failure::new(Exit::Failure, what, why).next("start all voters first, or pass --force"))
 }
 
 fn show(context: &Context, features: &FeatureDescription) {

@@ -1,14 +1,24 @@
 //! `klamm cluster`.
 
+mod balance;
 mod control;
+mod decommission;
 mod directories;
 mod features;
+mod moves;
+mod no_quorum;
 mod offline;
 mod partitions;
+mod replace_controller;
+mod risks;
+mod safe_to_stop;
+mod state;
 mod status;
 mod voters;
 
 pub(in crate::commands) use features::parse_level;
+
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use klamm_wire::ErrorCode;
@@ -16,17 +26,21 @@ use serde_json::{Value, json};
 
 use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
-use crate::exit::{Exit, Failure, Outcome};
+use crate::exit::Outcome;
 use crate::logging::say;
+use balance::Balance;
 use control::Local;
+use decommission::{Decommission, Unregister};
 use directories::Move;
 use features::Features;
 use partitions::{Elect, Reassign};
+use replace_controller::ReplaceController;
+use safe_to_stop::SafeToStop;
 use voters::{AddController, RemoveController};
 
-use crate::render::{human_bytes, print_json, print_line, print_table};
+use crate::render::{human_bytes, print_json, print_table};
 
-/// Shows the cluster, and changes who holds and leads what.
+/// Shows the cluster, and manages its nodes, replicas and leaders.
 #[derive(Debug, Args)]
 pub struct Cluster {
     #[command(flatten)]
@@ -37,9 +51,11 @@ pub struct Cluster {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Shows at a glance whether all is well: brokers, quorum, partitions
+    /// Shows the health of brokers, quorum and partitions, and warns about risky settings
     #[command(visible_alias = "describe")]
     Status,
+    /// Checks that stopping a node keeps its partitions and the quorum available; exit code 3 if not
+    SafeToStop(SafeToStop),
     /// Describes the brokers' log directories and how much each partition takes
     LogDirs {
         /// Every partition, not only the sums
@@ -50,19 +66,22 @@ enum Action {
     Elect(Elect),
     /// Moves partitions to other brokers
     Reassign(Reassign),
+    /// Spreads the replicas and preferred leaders of all topics evenly over brokers and racks
+    Balance(Balance),
     /// Moves replicas to another log directory of their broker
     Move(Move),
     /// Shows or changes the levels of features that all nodes have agreed on
     Features(Features),
-    /// Gives a controller a vote in the quorum
+    /// Adds a controller to the quorum
     AddController(AddController),
-    /// Takes the vote of a controller
+    /// Removes a controller from the quorum
     RemoveController(RemoveController),
-    /// Forgets a broker that is gone for good
-    Unregister {
-        /// Its id
-        broker: i32,
-    },
+    /// Makes a controller a voter again after its disk was replaced
+    ReplaceController(ReplaceController),
+    /// Removes a node: moves all its replicas, removes it from the quorum and unregisters it
+    Decommission(Decommission),
+    /// Removes the registration of a stopped broker that has no replicas
+    Unregister(Unregister),
     /// Of a running `klamm serve --nodes`: what each node of the process is doing
     Nodes(Local),
     /// Of a running `klamm serve --nodes`: ends a node as kill -9 would
@@ -96,7 +115,8 @@ impl Cluster {
             Action::Resume(node) => order(node, "resume", "goes on"),
             Action::Stop(node) => order(node, "stop", "has stopped"),
             Action::Start(node) => order(node, "start", "is starting"),
-            Action::Status => status::run(context, &mut AdminSession::open(&self.cluster)?),
+            Action::Status => status::run(context, &self.cluster),
+            Action::SafeToStop(check) => check.run(context, &self.cluster),
             Action::LogDirs { partitions } => {
                 log_dirs(context, &mut AdminSession::open(&self.cluster)?, partitions)
             }
@@ -106,22 +126,15 @@ impl Cluster {
             Action::Features(features) => features.run(context, &mut AdminSession::open(&self.cluster)?),
             Action::AddController(add) => add.run(context, &mut AdminSession::open(&self.cluster)?),
             Action::RemoveController(remove) => remove.run(context, &mut AdminSession::open(&self.cluster)?),
-            Action::Unregister { broker } => {
-                unregister(context, &mut AdminSession::open(&self.cluster)?, broker)
+            Action::ReplaceController(replace) => {
+                let patience = Duration::from_millis(self.cluster.timeout_ms().into());
+                replace.run(context, &mut AdminSession::open(&self.cluster)?, patience)
             }
+            Action::Balance(balance) => balance.run(context, &mut AdminSession::open(&self.cluster)?),
+            Action::Decommission(node) => node.run(context, &mut AdminSession::open(&self.cluster)?),
+            Action::Unregister(broker) => broker.run(context, &mut AdminSession::open(&self.cluster)?),
         }
     }
-}
-
-fn unregister(context: &Context, admin: &mut AdminSession, broker: i32) -> Outcome {
-    let what = || format!("cannot forget broker {broker}");
-    admin.unregister_broker(broker)?.map_err(|error| Failure::new(Exit::Failure, what(), error))?;
-    if context.is_json() {
-        print_json(&json!({ "unregistered": broker }));
-    } else {
-        print_line(&format!("Broker {broker} is forgotten."));
-    }
-    Ok(())
 }
 
 fn log_dirs(context: &Context, admin: &mut AdminSession, partitions: bool) -> Outcome {

@@ -52,7 +52,13 @@ impl Held {
 }
 
 /// Those of the topics that have no leader, with what each broker that answers has of them.
-pub(super) fn find(admin: &mut AdminSession, topics: &BTreeMap<Str, DescribedTopic>) -> Vec<Offline> {
+///
+/// Without a controller a dead broker is never fenced, so its response is not waited for.
+pub(super) fn find(
+    admin: &mut AdminSession,
+    topics: &BTreeMap<Str, DescribedTopic>,
+    has_controller: bool,
+) -> Vec<Offline> {
     let partitions = topics.iter().flat_map(|(topic, described)| {
         described
             .partitions
@@ -64,7 +70,10 @@ pub(super) fn find(admin: &mut AdminSession, topics: &BTreeMap<Str, DescribedTop
         return Vec::new();
     }
     // Whoever does not answer is told as such, and does not keep the rest from being told.
-    let directories = admin.describe_log_dirs().unwrap_or_default();
+    let directories = match has_controller {
+        true => admin.describe_log_dirs().unwrap_or_default(),
+        false => admin.describe_log_dirs_soon().unwrap_or_default().0,
+    };
     offline
         .into_iter()
         .map(|(name, partition)| {

@@ -1,7 +1,6 @@
 //! `klamm cluster elect` and `klamm cluster reassign`: who leads partitions, and who holds them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
 
 use clap::Args;
 use klamm_core::client::admin::{ApiError, ElectionType, Reassignment};
@@ -9,16 +8,14 @@ use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 use serde_json::{Value, json};
 
+use super::moves;
 use super::offline::{self, Offline};
 use crate::connection::{AdminSession, split, split_named};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
-use crate::render::{joined, print_json, print_line, print_table};
+use crate::render::{counted, joined, print_json, print_line, print_table};
 use crate::throttling;
-
-/// How often a wait looks whether it is over.
-const LOOK: Duration = Duration::from_millis(200);
 
 /// Elects leaders.
 #[derive(Debug, Args)]
@@ -58,7 +55,7 @@ pub(super) struct Reassign {
     /// until everything has moved
     #[arg(long, value_name = "BYTES", requires = "to")]
     throttle: Option<u64>,
-    /// Take away throttles of the topics, or of all, and of all brokers
+    /// Remove the throttles of the named topics or partitions, or all throttles
     #[arg(long, conflicts_with_all = ["to", "list", "cancel"])]
     unthrottle: bool,
 }
@@ -97,7 +94,7 @@ impl Elect {
         let topics = wanted.map(|wanted| wanted.keys().map(|name| name.topic.clone()).collect());
         let topics = admin.describe_topics(topics)?;
         let topics = topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?))).collect();
-        let mut offline = offline::find(admin, &topics);
+        let mut offline = offline::find(admin, &topics, true);
         offline.retain(|it| wanted.is_none_or(|wanted| wanted.contains_key(it.name())));
         Ok(offline)
     }
@@ -121,12 +118,11 @@ impl Reassign {
             return list(context, admin, wanted.map(|replicas| replicas.into_keys().collect()));
         }
         if self.unthrottle {
-            let named = wanted.map(|replicas| replicas.into_keys().map(|name| name.topic).collect());
-            unthrottle(admin, named)?;
+            unthrottle(admin, wanted.map(|replicas| replicas.into_keys().collect()))?;
             if context.is_json() {
                 print_json(&json!({"unthrottled": true}));
             } else {
-                print_line("Took the throttles away.");
+                print_line("Removed the throttles.");
             }
             return Ok(());
         }
@@ -142,29 +138,31 @@ impl Reassign {
                 .next("for example `klamm cluster reassign my-topic --to 1,2,3`, or --list"));
         };
         let targets = self.targets(&wanted)?;
-        let names: BTreeSet<TopicPartition> = targets.keys().cloned().collect();
+        let mut moving = BTreeMap::new();
         if let Some(rate) = self.throttle {
-            let moving = admin.list_reassignments(None)?;
+            moving = admin.list_reassignments(None)?;
             throttling::set(admin, &throttling::moves(&wanted, &targets, &moving), rate)?;
         }
-        let results =
-            admin.reassign(targets.into_iter().map(|(name, to)| (name, Some(to))).collect(), true)?;
-        told(context, &results, |result| outcome_word(result, "moving"));
-        if self.throttle.is_some() && results.values().all(Result::is_err) {
-            unthrottle(admin, Some(names.iter().map(|name| name.topic.clone()).collect()))?;
+        let results = admin
+            .reassign(targets.iter().map(|(name, to)| (name.clone(), Some(to.clone()))).collect(), true)?;
+        if self.throttle.is_some() {
+            let unmoved =
+                results.iter().filter(|(name, result)| result.is_err() && !moving.contains_key(name));
+            throttling::release(admin, &unmoved.map(|(name, _)| name.clone()).collect())?;
         }
-        refused("not everything is moving", results, |_| true)?;
-        let waited = if self.wait { wait(admin, &names) } else { Ok(()) };
-        match self.throttle {
-            Some(_) if self.wait && waited.is_ok() => {
-                unthrottle(admin, Some(names.into_iter().map(|name| name.topic).collect()))
-            }
-            Some(_) => {
-                say("throttled until `klamm cluster reassign --unthrottle`");
-                waited
-            }
-            None => waited,
+        let waits = self.wait && results.values().all(Result::is_ok);
+        let waited = if waits { moves::wait(admin, &targets, (0, targets.len()), None) } else { Ok(()) };
+        if self.throttle.is_some() && waits && waited.is_ok() {
+            throttling::release(admin, &targets.keys().cloned().collect())?;
+        } else if self.throttle.is_some() && results.values().any(Result::is_ok) {
+            say("throttled until `klamm cluster reassign --unthrottle`");
         }
+        waited?;
+        told(context, &results, |result| outcome_word(result, if waits { "reassigned" } else { "moving" }));
+        if waits && !context.is_json() {
+            print_line(&format!("{} reassigned.", counted(results.len(), "partition")));
+        }
+        refused("not every reassignment was started", results, |_| true)
     }
 
     /// Each partition begins with another broker, so that leaderships are spread.
@@ -185,12 +183,12 @@ impl Reassign {
     }
 }
 
-/// Replication of these topics, or of all, is as fast as it can be again.
-fn unthrottle(admin: &mut AdminSession, topics: Option<BTreeSet<Str>>) -> Outcome {
-    let topics = match topics {
-        Some(topics) => topics,
-        None => admin.describe_topics(None)?.into_keys().collect(),
-    };
+/// Removes the throttles of these partitions, or all throttles.
+fn unthrottle(admin: &mut AdminSession, partitions: Option<BTreeSet<TopicPartition>>) -> Outcome {
+    if let Some(partitions) = partitions {
+        return throttling::lift(admin, &partitions);
+    }
+    let topics = admin.describe_topics(None)?.into_keys().collect();
     let brokers = throttling::all_brokers(admin)?;
     // Without replicas that are throttled no rate counts, whatever becomes of the brokers.
     throttling::clear_topics(admin, &topics)?;
@@ -262,22 +260,6 @@ fn list(context: &Context, admin: &mut AdminSession, wanted: Option<BTreeSet<Top
         );
     }
     Ok(())
-}
-
-/// Until nothing of it moves any more. Interrupting it changes nothing.
-fn wait(admin: &mut AdminSession, names: &BTreeSet<TopicPartition>) -> Outcome {
-    let mut told_at = Instant::now();
-    loop {
-        let left = admin.list_reassignments(Some(names.clone()))?.len();
-        if left == 0 {
-            return Ok(());
-        }
-        if told_at.elapsed() >= Duration::from_secs(2) {
-            told_at = Instant::now();
-            say(&format!("{left} of {} still move", names.len()));
-        }
-        std::thread::sleep(LOOK);
-    }
 }
 
 pub(super) fn outcome_word(result: &Result<(), ApiError>, done: &str) -> String {

@@ -3,14 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use klamm_core::client::operations::quorum::{Liveness, is_static, voter};
 use klamm_wire::Uuid;
 use serde_json::json;
 
+use super::state::Nodes;
 use crate::commands::kafka::voter_of;
 use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
-use crate::render::{print_json, print_line};
+use crate::render::{joined, print_json, print_line};
 
 /// Gives a controller a vote.
 #[derive(Debug, Args)]
@@ -25,9 +27,12 @@ pub(super) struct AddController {
 pub(super) struct RemoveController {
     /// Its node id
     id: i32,
-    /// Its directory id, if it votes no more with the directory it has now
+    /// Its directory id; by default the one that the quorum has recorded
     #[arg(long, value_name = "ID")]
     directory_id: Option<String>,
+    /// Remove it even if the remaining voters have no up-to-date majority
+    #[arg(long)]
+    force: bool,
 }
 
 impl AddController {
@@ -36,19 +41,19 @@ impl AddController {
         let (id, directory) = (voter.id, voter.directory_id);
         let added = admin.add_voter(voter)?;
         added.map_err(|error| {
-            let what = format!("cannot give controller {id} a vote");
+            let what = format!("cannot add controller {id} to the quorum");
             Failure::new(Exit::Failure, what, error).next(
                 "it has to run and to have caught up: `klamm kafka-metadata-quorum describe --replication`",
             )
         })?;
-        told(context, "votes now", id, directory);
+        told(context, "votes now", &format!("Added controller {id} to the quorum."), id, directory);
         Ok(())
     }
 }
 
 impl RemoveController {
     pub(super) fn run(&self, context: &Context, admin: &mut AdminSession) -> Outcome {
-        let what = || format!("cannot take the vote of controller {}", self.id);
+        let what = || format!("cannot remove controller {} from the quorum", self.id);
         let directory = match &self.directory_id {
             Some(text) => Uuid::from_base64(text).ok_or_else(|| {
                 let why = "a directory id is 22 characters of the base64 url alphabet";
@@ -57,21 +62,58 @@ impl RemoveController {
             None => {
                 let quorum = admin.describe_quorum()?;
                 let voter = quorum.voters.iter().find(|voter| voter.id == self.id);
-                let voter = voter.ok_or_else(|| Failure::new(Exit::Failure, what(), "it has none"))?;
+                let voter = voter.ok_or_else(|| Failure::new(Exit::Failure, what(), "it is not a voter"))?;
                 voter.directory_id
             }
         };
+        if !self.force {
+            let liveness = Nodes::settled(admin, &what())?.liveness;
+            if !is_static(liveness.quorum()) && voter(liveness.quorum(), self.id).is_some() {
+                check_removal(&liveness, self.id, &what())?;
+            }
+        }
         let removed = admin.remove_voter(self.id, directory)?;
         removed.map_err(|error| Failure::new(Exit::Failure, what(), error))?;
-        told(context, "votes no more", self.id, directory);
+        told(
+            context,
+            "votes no more",
+            &format!("Removed controller {} from the quorum.", self.id),
+            self.id,
+            directory,
+        );
         Ok(())
     }
 }
 
-fn told(context: &Context, what: &str, id: i32, directory: Uuid) {
+/// Fails if removing this voter would leave the quorum without an up-to-date majority. `what` describes the failure.
+pub(super) fn check_removal(liveness: &Liveness, id: i32, what: &str) -> Outcome {
+    if liveness.survives_removal_of(id) {
+        return Ok(());
+    }
+    let lagging: Vec<i32> = liveness.lagging_voters().into_iter().filter(|other| *other != id).collect();
+    if lagging.is_empty() {
+        return Err(
+            Failure::new(Exit::Failure, what, "it is the only voter").next("add another controller first")
+        );
+    }
+    let why = format!("the remaining voters would have no majority (down or behind: {})", joined(&lagging));
+    Err(Failure::new(Exit::Failure, what, why).next("start, replace or remove those voters first"))
+}
+
+/// Removes a voter. It also succeeds if the response was lost to a leader change, and the voter is gone.
+pub(super) fn remove_voter(admin: &mut AdminSession, id: i32, directory: Uuid) -> Outcome {
+    let Err(error) = admin.remove_voter(id, directory)? else { return Ok(()) };
+    if voter(&admin.describe_quorum()?, id).is_none() {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Failure, format!("cannot remove controller {id} from the quorum"), error))
+}
+
+/// `result` is for scripts, `sentence` for people.
+fn told(context: &Context, result: &str, sentence: &str, id: i32, directory: Uuid) {
     if context.is_json() {
-        print_json(&json!({ "controller": id, "directory_id": directory.to_base64(), "result": what }));
+        print_json(&json!({ "controller": id, "directory_id": directory.to_base64(), "result": result }));
     } else {
-        print_line(&format!("Controller {id} {what}."));
+        print_line(sentence);
     }
 }

@@ -268,24 +268,23 @@ fn verify(admin: &mut AdminSession, targets: &Targets) -> Result<bool, Failure> 
 }
 
 fn clear_throttles(admin: &mut AdminSession, targets: &Targets) -> Outcome {
-    let mut brokers = throttling::all_brokers(admin)?;
-    brokers.extend(targets.values().flatten());
     let topics: BTreeSet<Str> = targets.keys().map(|name| name.topic.clone()).collect();
+    let listed: Vec<i32> = throttling::release_finished(admin, &topics)?.into_iter().collect();
     print_line("");
-    let listed: Vec<i32> = brokers.iter().copied().collect();
-    print_line(&format!(
-        "Clearing broker-level throttles on broker{} {}",
-        plural(listed.len()),
-        joined(&listed)
-    ));
-    throttling::clear_brokers(admin, &brokers)?;
+    if !listed.is_empty() {
+        print_line(&format!(
+            "Clearing broker-level throttles on broker{} {}",
+            plural(listed.len()),
+            joined(&listed)
+        ));
+    }
     let listed: Vec<&str> = topics.iter().map(|topic| &**topic).collect();
     print_line(&format!(
         "Clearing topic-level throttles on topic{} {}",
         plural(listed.len()),
         listed.join(",")
     ));
-    throttling::clear_topics(admin, &topics)
+    Ok(())
 }
 
 fn plural(count: usize) -> &'static str {
