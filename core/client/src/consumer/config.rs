@@ -105,6 +105,9 @@ pub struct ConsumerConfig {
     pub max_partition_fetch_bytes: i32,
     /// Bytes one compressed batch may grow to; a larger one is an error rather than the end of the process.
     pub max_decompressed_bytes: usize,
+    /// Bytes of records that are decoded from one fetch of a partition, but always one whole batch. The rest is fetched again. Bounds
+    /// memory for topics that compress very well.
+    pub max_partition_decompressed_bytes: usize,
 }
 
 impl Default for ConsumerConfig {
@@ -122,6 +125,7 @@ impl Default for ConsumerConfig {
             fetch_max_wait_ms: 500,
             max_partition_fetch_bytes: 1_048_576,
             max_decompressed_bytes: 128 << 20,
+            max_partition_decompressed_bytes: usize::MAX,
         }
     }
 }

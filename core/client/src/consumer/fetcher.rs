@@ -344,13 +344,14 @@ impl Consumer {
         fx: &mut Effects,
     ) {
         let (isolation, limit) = (self.config.isolation, self.config.max_decompressed_bytes);
+        let budget = self.config.max_partition_decompressed_bytes;
         let state = self.partitions.current(name, serial).expect("checked by the caller");
         let aborted = match isolation {
             Isolation::ReadCommitted => data.aborted_transactions.as_deref().unwrap_or_default(),
             Isolation::ReadUncommitted => &[],
         };
         let bytes = data.records.as_ref().map_or_else(Bytes::new, klamm_wire::Records::to_bytes);
-        let (read, error) = read_records(name, state.fetch_offset, bytes, aborted, limit);
+        let (read, error) = read_records(name, state.fetch_offset, bytes, aborted, (limit, budget));
         (state.in_flight, state.asks_leader) = (false, false);
         state.high_watermark = Some(data.high_watermark);
         read.batches.iter().for_each(|(epoch, base_offset)| state.has_read(*epoch, *base_offset));
@@ -386,17 +387,19 @@ struct Read {
 /// Reads whole batches: drops what lies below `from`, control records and aborted transactions.
 ///
 /// The next offset follows the last *batch*, not the last record: compaction and markers leave gaps. A batch that
-/// cannot be read ends it, with what came before intact.
+/// cannot be read ends it, with what came before intact. So does the first batch that exceeds `budget`.
 fn read_records(
     name: &TopicPartition,
     from: Offset,
     bytes: Bytes,
     aborted: &[AbortedTransaction],
-    limit: usize,
+    (limit, budget): (usize, usize),
 ) -> (Read, Option<BatchError>) {
     let mut read = Read { records: VecDeque::new(), batches: Vec::new(), next_offset: from };
     let mut filter = AbortFilter::new(aborted);
+    let mut decoded = 0;
     for batch in Batches::new(bytes) {
+        let before = read.records.len();
         let outcome = batch.and_then(|batch| {
             batch.verify_crc()?;
             if batch.last_offset() < from {
@@ -412,6 +415,12 @@ fn read_records(
         if let Err(error) = outcome {
             return (read, Some(error));
         }
+        if budget < usize::MAX {
+            decoded += read.records.range(before..).map(held_bytes).sum::<usize>();
+            if decoded > budget {
+                break;
+            }
+        }
     }
     (read, None)
 }
@@ -423,7 +432,7 @@ pub(crate) fn read_all(
     bytes: Bytes,
     limit: usize,
 ) -> (VecDeque<ConsumerRecord>, Option<BatchError>) {
-    let (read, error) = read_records(name, from, bytes, &[], limit);
+    let (read, error) = read_records(name, from, bytes, &[], (limit, usize::MAX));
     (read.records, error)
 }
 
