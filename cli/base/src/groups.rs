@@ -25,12 +25,14 @@ pub struct PartitionLag {
     pub member: Option<GroupMember>,
     /// Records behind `committed` that are done already, as in share groups.
     pub ahead: Offset,
+    /// The log start offset, where [`topic_lag`] has looked it up because nothing was committed.
+    pub start: Option<Offset>,
 }
 
 impl PartitionLag {
-    /// Records that wait; `None` if an offset is missing.
+    /// Records that wait: from the committed offset, or else from `start`. `None` if an offset is missing.
     pub fn lag(&self) -> Option<Offset> {
-        Some((self.end? - self.committed? - self.ahead).max(0))
+        Some((self.end? - self.committed.or(self.start)? - self.ahead).max(0))
     }
 }
 
@@ -43,23 +45,63 @@ pub struct GroupLag {
     pub partitions: Vec<PartitionLag>,
 }
 
-/// Looks a group over, whatever protocol its members speak.
+/// Looks a group over as Kafka's tools do, whatever protocol its members speak: a partition without a committed offset has no lag.
 ///
 /// # Errors
 /// There is no such group, or the cluster does not answer.
 pub fn lag(admin: &mut AdminSession, group: &Str) -> Result<GroupLag, Failure> {
+    look_over(admin, group, false)
+}
+
+/// As [`lag`], but with all partitions of the group's topics. In one without a committed offset, every record counts as lag, as in the
+/// broker's metrics.
+///
+/// # Errors
+/// There is no such group, or the cluster does not answer.
+pub fn topic_lag(admin: &mut AdminSession, group: &Str) -> Result<GroupLag, Failure> {
+    look_over(admin, group, true)
+}
+
+/// These partitions, and the other partitions of their topics.
+///
+/// # Errors
+/// The cluster does not answer.
+pub fn whole_topics(
+    admin: &mut AdminSession,
+    mut names: BTreeSet<TopicPartition>,
+) -> Result<BTreeSet<TopicPartition>, Failure> {
+    let topics: BTreeSet<Str> = names.iter().map(|name| name.topic.clone()).collect();
+    if !topics.is_empty() {
+        let (topics, _) =
+            split("", admin.describe_topics(Some(topics.into_iter().collect()))?, Str::to_string);
+        names.extend(topics.iter().flat_map(|(name, topic)| partitions(name, topic)));
+    }
+    Ok(names)
+}
+
+fn look_over(admin: &mut AdminSession, group: &Str, is_whole: bool) -> Result<GroupLag, Failure> {
     let (description, offsets) = match describe(admin, group)? {
         Described::Group(description, offsets) => (description, offsets),
         Described::Shares => return share_lag(admin, group),
     };
     let owned = description.members.iter().flat_map(|member| &member.assignment);
-    let names: BTreeSet<TopicPartition> = offsets.keys().chain(owned).cloned().collect();
+    let mut names: BTreeSet<TopicPartition> = offsets.keys().chain(owned).cloned().collect();
+    let mut starts = BTreeMap::new();
+    if is_whole {
+        names = whole_topics(admin, names)?;
+        let uncommitted: BTreeMap<_, _> =
+            names.iter().filter(|name| !offsets.contains_key(name)).map(|name| (name.clone(), -2)).collect();
+        if !uncommitted.is_empty() {
+            starts = admin.list_offsets_soon(uncommitted)?;
+        }
+    }
     let ends = admin.list_offsets_soon(names.iter().map(|name| (name.clone(), -1)).collect())?;
     let partition = |partition: TopicPartition| PartitionLag {
         committed: offsets.get(&partition).copied(),
         end: ends.get(&partition).and_then(|end| end.ok()).map(|end| end.offset),
         member: description.members.iter().find(|m| m.assignment.contains(&partition)).cloned(),
         ahead: 0,
+        start: starts.get(&partition).and_then(|start| start.ok()).map(|start| start.offset),
         partition,
     };
     let partitions = names.into_iter().map(partition).collect();
@@ -126,7 +168,7 @@ pub fn share_lag(admin: &mut AdminSession, group: &Str) -> Result<GroupLag, Fail
         let ahead =
             committed.zip(end).zip(known.lag).map_or(0, |((start, end), lag)| (end - start - lag).max(0));
         let member = description.members.iter().find(|m| m.assignment.contains(&partition)).cloned();
-        PartitionLag { partition, committed, end, member, ahead }
+        PartitionLag { partition, committed, end, member, ahead, start: None }
     };
     let partitions = offsets.into_iter().map(partition).collect();
     Ok(GroupLag { description, partitions })
@@ -181,6 +223,20 @@ impl Place {
     #[must_use]
     pub fn of_new_shares() -> Self {
         Self { is_share: true, offsets: BTreeMap::new() }
+    }
+
+    /// The partitions that a reset covers if none are named: all partitions of the topics that the group has offsets of. A shift covers
+    /// only those with an offset to shift.
+    ///
+    /// # Errors
+    /// The cluster does not answer.
+    pub fn default_selection(
+        &self,
+        admin: &mut AdminSession,
+        to: &ResetTo,
+    ) -> Result<BTreeSet<TopicPartition>, Failure> {
+        let committed = self.offsets.keys().cloned().collect();
+        if matches!(to, ResetTo::Shift(_)) { Ok(committed) } else { whole_topics(admin, committed) }
     }
 
     /// Lets the group go on elsewhere. It has no members.

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use crate::connection::{AdminSession, ClusterOptions, split, split_named};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
-use crate::groups::{PartitionLag, Place, ResetTo, lag, plan_reset, select_partitions};
+use crate::groups::{PartitionLag, Place, ResetTo, plan_reset, select_partitions, topic_lag};
 use crate::logging::say;
-use crate::render::{print_json, print_line, print_table};
+use crate::render::{counted, print_json, print_line, print_table};
 use crate::when::parse_time;
 
 /// Shows consumer groups with their lag, moves their offsets, deletes them.
@@ -34,7 +34,7 @@ enum Action {
     Reset {
         /// Name of the group
         group: String,
-        /// Topic or topic:0,1,2; may be repeated. Without it, all partitions the group has offsets of
+        /// Topic or topic:0,1,2; may be repeated. Without it, all topics the group has offsets of
         #[arg(short = 'T', long = "topic", value_name = "TOPIC[:PARTITIONS]")]
         topics: Vec<String>,
         #[command(flatten)]
@@ -127,7 +127,7 @@ fn list(context: &Context, admin: &mut AdminSession) -> Outcome {
 }
 
 fn describe(context: &Context, admin: &mut AdminSession, group: &Str) -> Outcome {
-    let all = lag(admin, group)?;
+    let all = topic_lag(admin, group)?;
     if context.is_json() {
         let members = all.description.members.iter().map(|member| {
             json!({
@@ -176,6 +176,13 @@ fn describe(context: &Context, admin: &mut AdminSession, group: &Str) -> Outcome
     };
     let headers = ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER", "HOST"];
     print_table(context, &headers, all.partitions.iter().map(row).collect());
+    let uncommitted = all.partitions.iter().filter(|p| p.start.is_some()).count();
+    if uncommitted > 0 {
+        let partitions = counted(uncommitted as u64, "partition");
+        say(&format!(
+            "no committed offset in {partitions}: the lag there is counted from the log start offset"
+        ));
+    }
     Ok(())
 }
 
@@ -189,7 +196,7 @@ fn reset(
 ) -> Outcome {
     let place = Place::of(admin, group)?;
     let selected = if topics.is_empty() {
-        place.offsets.keys().cloned().collect()
+        place.default_selection(admin, to)?
     } else {
         select_partitions(admin, topics)?
     };

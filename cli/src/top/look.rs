@@ -9,7 +9,7 @@ use klamm_wire::Str;
 
 use crate::connection::{AdminSession, split};
 use crate::exit::Failure;
-use crate::groups::{PartitionLag, lag};
+use crate::groups::{PartitionLag, topic_lag};
 use crate::health::{Ills, Load, sum};
 use crate::when::now_ms;
 
@@ -101,7 +101,7 @@ fn groups(admin: &mut AdminSession) -> Result<Vec<GroupNow>, Failure> {
             break;
         }
         // One that has gone meanwhile is left out.
-        let Ok(known) = lag(admin, &group) else { continue };
+        let Ok(known) = topic_lag(admin, &group) else { continue };
         groups.push(GroupNow {
             state: known.description.state.clone(),
             members: known.description.members.len(),

@@ -11,10 +11,19 @@ use crate::image::MetadataImage;
 use crate::sorted::SortedSet;
 use crate::types::{Offset, TopicIdPartition};
 
-/// What a group has committed in each partition; `None` where it subscribes and has committed nothing.
+/// What a group has committed in each partition; `None` where it has no committed offset in a topic that it reads.
 type Offsets = Vec<(TopicIdPartition, Str, Option<Offset>)>;
 
 impl GroupShard {
+    /// Whether a group has members or offsets here.
+    pub(crate) fn knows(&self, id: &str) -> bool {
+        self.groups.contains_key(id)
+            || self.consumers.contains_key(id)
+            || self.shares.contains_key(id)
+            || self.streams.contains_key(id)
+            || self.offsets.contains_key(id)
+    }
+
     /// The next group behind `last`, by id.
     pub(crate) fn id_after(&self, last: Option<&str>) -> Option<&Str> {
         let behind = (last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
@@ -46,13 +55,16 @@ impl GroupShard {
             let id = known.and_then(|partitions| partitions.values().next()).map(|at| at.topic_id);
             let found = id.and_then(|id| image.topic_by_id(id)).filter(|topic| topic.name == *name);
             let Some(topic) = found.or_else(|| image.topic(name)) else { continue };
-            let is_subscribed = subscribed.contains(name);
+            // One committed offset makes all partitions of the topic count.
+            let is_read = subscribed.contains(name)
+                || known.is_some_and(|partitions| partitions.values().any(|at| at.is_of(topic.id)));
+            if !is_read {
+                continue;
+            }
             for index in topic.partitions.keys() {
                 let at = known.and_then(|partitions| partitions.get(index)).filter(|at| at.is_of(topic.id));
-                if is_subscribed || at.is_some() {
-                    offsets.push((topic.partition(*index), topic.name.clone(), at.map(|at| at.offset)));
-                    committed_ms.push(at.map_or(-1, |at| at.commit_timestamp));
-                }
+                offsets.push((topic.partition(*index), topic.name.clone(), at.map(|at| at.offset)));
+                committed_ms.push(at.map_or(-1, |at| at.commit_timestamp));
             }
         }
         (kind, members, offsets, committed_ms)
