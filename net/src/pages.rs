@@ -8,13 +8,23 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 pub use axum::Router;
+use klamm_core::config::{Config, ConfigError};
 use klamm_core::event::Event;
 use klamm_core::node::Node;
 use tokio::sync::{oneshot, watch};
 
 use crate::metrics::Meters;
 use crate::platform::{Platform, TokioPlatform};
+pub use crate::web::Site;
 use crate::web::Window;
+
+/// Opens the stores of the HTTPS listeners, as a start would.
+///
+/// # Errors
+/// With the setting to change.
+pub fn preflight(config: &Config) -> Result<(), ConfigError> {
+    config.http.tls.iter().chain(&config.http.console_tls).try_for_each(crate::tls::check)
+}
 
 /// Makes the pages of a node, once for each of its lives.
 #[derive(Clone)]
@@ -27,7 +37,7 @@ impl fmt::Debug for Pages {
 }
 
 impl Pages {
-    /// Pages that `make` makes. Requests carry a [`Visitor`].
+    /// Pages that `make` makes. Requests carry a [`Visitor`] and a [`Site`].
     pub fn new(make: impl Fn(NodeView) -> Router + Send + Sync + 'static) -> Self {
         Self(Arc::new(make))
     }

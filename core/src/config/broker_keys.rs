@@ -3,6 +3,7 @@
 use alloc::string::{String, ToString};
 
 use super::group_broker_keys::GROUP_BROKER_KEYS;
+use super::http::HTTP_KEYS;
 use super::key::{Access, Key, boolean, number, row};
 use super::value::{Check, Kind, join};
 use super::{Config, ReplicaSelector};
@@ -565,7 +566,7 @@ static BROKER_KEYS: &[Key<Config>] = &[
 
 /// Every broker key with a field in [`Config`].
 pub(crate) fn broker_keys() -> impl Iterator<Item = &'static Key<Config>> {
-    BROKER_KEYS.iter().chain(GROUP_BROKER_KEYS)
+    BROKER_KEYS.iter().chain(GROUP_BROKER_KEYS).chain(HTTP_KEYS)
 }
 
 /// The row of a broker key.
@@ -573,7 +574,7 @@ pub(crate) fn broker_key(name: &str) -> Option<&'static Key<Config>> {
     let find = |keys: &'static [Key<Config>]| {
         keys.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &keys[index])
     };
-    find(BROKER_KEYS).or_else(|| find(GROUP_BROKER_KEYS))
+    find(BROKER_KEYS).or_else(|| find(GROUP_BROKER_KEYS)).or_else(|| find(HTTP_KEYS))
 }
 
 #[cfg(test)]
@@ -584,7 +585,7 @@ mod tests {
     /// Goal: lookup finds every row, and no key stands in both tables.
     #[test]
     fn the_table_is_ordered_and_disjoint_from_the_topic_defaults() {
-        for keys in [BROKER_KEYS, GROUP_BROKER_KEYS] {
+        for keys in [BROKER_KEYS, GROUP_BROKER_KEYS, HTTP_KEYS] {
             assert!(keys.windows(2).all(|pair| pair[0].name < pair[1].name));
         }
         for key in broker_keys() {

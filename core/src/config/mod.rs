@@ -9,6 +9,7 @@ mod duration;
 mod explain;
 mod group;
 mod group_broker_keys;
+mod http;
 mod key;
 mod known_keys;
 mod listeners;
@@ -47,6 +48,7 @@ pub(crate) use describe::{Entry, Source, describe_broker, describe_topic};
 pub use driver::{DriverSettings, LogFormat, LogSettings};
 pub use duration::parse_duration_ms;
 pub(crate) use group::{GroupConfig, OffsetReset, check_group, describe_group};
+pub use http::HttpSettings;
 pub use key::{ConfigError, ConfigErrorKind};
 pub use listeners::Endpoint;
 pub use properties::Settings;
@@ -258,6 +260,8 @@ pub struct Config {
     pub console: bool,
     /// `klamm.console.read.only`.
     pub console_read_only: bool,
+    /// The other settings of the HTTP listeners.
+    pub http: HttpSettings,
     /// How much the driver tells people until somebody changes it. No key says so.
     pub log_level: Level,
     /// `klamm.connection.requests.max`: requests of one connection read ahead of their replies.
@@ -498,6 +502,7 @@ impl Default for Config {
             request_partition_limit: 2000,
             connections_max_idle_ms: 600_000,
             http_listener: None,
+            http: HttpSettings::default(),
             console: true,
             console_read_only: false,
             log_level: Level::default(),

@@ -12,6 +12,7 @@ use super::broker_keys::broker_key;
 use super::delegation;
 use super::driver::DriverSettings;
 use super::group;
+use super::http;
 use super::key::ConfigError;
 use super::known_keys::{Fate, KnownKey, key_of_listener, known_key, known_otherwise};
 use super::listeners::{self, Endpoint, name_of};
@@ -178,7 +179,7 @@ impl Reader {
                     Ok(value) => (key.access.set)(&mut self.config, &value),
                     Err(error) => self.errors.push(error),
                 }
-            } else if !security::reads(name) && topic_key_of_broker(name).is_none() {
+            } else if !security::reads(name) && !http::reads(name) && topic_key_of_broker(name).is_none() {
                 self.other_key(name, text);
             }
         }
@@ -374,7 +375,9 @@ impl Reader {
     fn tls(&mut self) -> BTreeMap<Str, TlsSettings> {
         let (tls, errors) = security::tls(&self.given, &mut self.config);
         self.errors.extend(errors);
-        if !self.config.secured_listeners.values().any(|protocol| protocol.uses_tls()) {
+        self.errors.extend(http::read(&self.given, &tls, &mut self.config));
+        let has_https = self.config.http.tls.is_some() || self.config.http.console_tls.is_some();
+        if !has_https && !self.config.secured_listeners.values().any(|protocol| protocol.uses_tls()) {
             let is_tls = |name: &&Str| {
                 let name = name.to_ascii_lowercase();
                 let known = known_key(&name).or_else(|| key_of_listener(&name));

@@ -6,6 +6,7 @@
 mod aside;
 mod histogram;
 mod read;
+mod throttling;
 mod timeline;
 
 pub(crate) use aside::Aside;
@@ -14,6 +15,8 @@ pub use read::{
     ClusterFigures, DelayedCounts, EndOffsets, GroupFigures, GroupKind, GroupPlace, LeaderFigures,
     NodeFigures, PartitionFigures, QuorumFigures, ShareFigures, SharePlace, lag,
 };
+pub use throttling::Throttled;
+pub(crate) use throttling::Throttling;
 pub(crate) use timeline::Timeline;
 pub use timeline::{Happening, Moment};
 

@@ -118,7 +118,7 @@ pub struct GroupFigures {
     pub kind: GroupKind,
     /// Number of members.
     pub members: usize,
-    /// What it has committed, and `None` for partitions of topics that it subscribes to and has committed nothing in. Empty for a
+    /// What it has committed, and `None` for the other partitions of the topics that it subscribes to or has offsets of. Empty for a
     /// share group: see [`ShareFigures`].
     pub offsets: Vec<(TopicIdPartition, Str, Option<Offset>)>,
     /// When each of them was committed, in milliseconds of the wall clock; -1 for those that were not.

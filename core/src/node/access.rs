@@ -170,6 +170,19 @@ impl Node {
         self.env.config.authorizer.is_some() && !call.is_own
     }
 
+    /// Whether the ACLs allow an operation, for callers beside the request path. A denial is not logged.
+    pub fn permits(
+        &self,
+        asker: &Asker,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> bool {
+        let Some(authorizer) = &self.env.config.authorizer else { return true };
+        (self.access.is_loaded || authorizer.super_users.contains(&asker.principal))
+            && authorizer.decide(self.env.image.acls(), asker, operation, resource_type, name).is_allowed()
+    }
+
     /// Whose rights count; `None` where everybody has all.
     pub(crate) fn asker(&self, call: &Call) -> Option<Asker> {
         self.has_access_control(call).then(|| asker_of(call))

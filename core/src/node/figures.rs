@@ -13,12 +13,12 @@ use super::Node;
 use crate::config::OffsetReset;
 use crate::figures::{
     ClusterFigures, GroupFigures, GroupPlace, LeaderFigures, Moment, NodeFigures, PartitionFigures,
-    QuorumFigures, ShareFigures, SharePlace, Traffic,
+    QuorumFigures, ShareFigures, SharePlace, Throttled, Traffic,
 };
 use crate::flaw::Flaw;
 use crate::image::Topic;
 use crate::replica::Partition;
-use crate::types::{BrokerId, METADATA_PARTITION, SharePartitionKey, TopicIdPartition};
+use crate::types::{BrokerId, METADATA_PARTITION, OFFSETS_TOPIC, SharePartitionKey, TopicIdPartition};
 
 impl Node {
     /// The node as a whole.
@@ -144,6 +144,21 @@ impl Node {
             }
         }
         found
+    }
+
+    /// One group, if this node coordinates it. The cost does not depend on other groups.
+    pub fn group_figures(&self, group: &Str) -> Option<GroupFigures> {
+        let shard = self.groups.shards.find(&self.env.image, OFFSETS_TOPIC, group).ok()?;
+        let hosted = self.groups.shards.hosted(shard).filter(|hosted| hosted.committed().knows(group))?;
+        let (kind, members, offsets, committed_ms) =
+            hosted.committed().progress(&hosted.soft, &self.env.image, group);
+        let place = GroupPlace { shard, group: group.clone() };
+        Some(GroupFigures { place, kind, members, offsets, committed_ms })
+    }
+
+    /// The clients that quotas have throttled on this node.
+    pub fn throttling(&self) -> Vec<Throttled> {
+        self.rates.throttling.all()
     }
 
     /// How far share groups are, as this node's share coordinator keeps it: some of them, the next ones behind `after`.

@@ -6,6 +6,7 @@ use klamm_wire::{F64, Str};
 
 use super::limits::whole;
 use super::{CONNECTED, Entity, Part, WORKED};
+use crate::figures::{Aside, Throttling};
 use crate::replica::Rate;
 use crate::sorted::SortedMap;
 use crate::time::Timestamp;
@@ -43,6 +44,8 @@ pub(crate) struct Rates {
     workers: SortedMap<ConnId, (Payer, u64)>,
     /// Whether the driver says how long requests take.
     pub(crate) measures_work: bool,
+    /// For metrics.
+    pub(crate) throttling: Aside<Throttling>,
 }
 
 impl Rates {
@@ -54,9 +57,11 @@ impl Rates {
         bytes: u64,
         bytes_per_second: F64,
     ) -> Duration {
-        let rate = self.rate(now, (key, payer));
+        let rate = self.rate(now, (key, payer.clone()));
         rate.record(now, bytes);
-        rate.excess(now, whole(bytes_per_second))
+        let excess = rate.excess(now, whole(bytes_per_second));
+        self.throttling.count(now, key, &payer, excess);
+        excess
     }
 
     fn rate(&mut self, now: Timestamp, of: (&'static str, Payer)) -> &mut Rate {
@@ -72,11 +77,12 @@ impl Rates {
     /// Kafka: `ConnectionQuotas.recordIpConnectionMaybeThrottle`.
     pub(crate) fn connect(&mut self, now: Timestamp, address: &Str, per_second: u64) -> Duration {
         let payer = Payer { ip: Part::Named(address.clone()), ..Payer::default() };
-        let rate = self.rate(now, (CONNECTED, payer));
+        let rate = self.rate(now, (CONNECTED, payer.clone()));
         let excess = rate.excess_with(now, 1, per_second);
         if excess.is_zero() {
             rate.record(now, 1);
         }
+        self.throttling.count(now, CONNECTED, &payer, excess);
         excess
     }
 
@@ -104,7 +110,10 @@ impl Rates {
         let Some((payer, micros_per_second)) = self.workers.get(&connection).cloned() else {
             return Duration::ZERO;
         };
-        self.rate(now, (WORKED, payer)).excess(now, micros_per_second).min(WORK_EXCESS_MAX)
+        let excess =
+            self.rate(now, (WORKED, payer.clone())).excess(now, micros_per_second).min(WORK_EXCESS_MAX);
+        self.throttling.count(now, WORKED, &payer, excess);
+        excess
     }
 
     pub(crate) fn expect_answer(&mut self, ticket: Ticket, metered: Metered) {

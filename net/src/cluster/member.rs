@@ -63,6 +63,8 @@ pub struct Member {
     pub address: SocketAddr,
     /// Where health and metrics are served, or why they are not; `None` if nobody wants them.
     pub http: Option<Result<SocketAddr, String>>,
+    /// The console's own listener, if it has one.
+    pub console: Option<SocketAddr>,
     /// Where its data is.
     pub directory: PathBuf,
     orders: mpsc::Sender<Given>,
@@ -85,6 +87,7 @@ impl Member {
             id: config.node.node_id,
             address: server.addresses()[0],
             http: server.http_address().cloned(),
+            console: server.console_address(),
             directory: config.log_dirs[0].clone(),
             orders,
             state: states,

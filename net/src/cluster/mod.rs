@@ -94,6 +94,11 @@ impl Cluster {
             if let (Some(http), Some(Ok(address))) = (&mut again.node.http_listener, bound.http_address()) {
                 http.port = address.port();
             }
+            if let (Some(console), Some(address)) =
+                (&mut again.node.http.console_listener, bound.console_address())
+            {
+                console.port = address.port();
+            }
             pages.iter().for_each(|pages| bound.serve_pages(pages.clone()));
             members.push(Member::new(platform.clone(), (again, pages.clone()), bound.launch()?));
         }
@@ -162,7 +167,7 @@ impl ClusterConfig {
             let port = if port == 0 { 0 } else { port.saturating_add(at) };
             Address { host, port }
         };
-        let node = Config {
+        let mut node = Config {
             http_listener: self.node.http_listener.clone().map(http),
             node_id: id,
             cluster_id: Some(cluster_id.into()),
@@ -170,6 +175,7 @@ impl ClusterConfig {
             listeners: places.iter().map(listener).collect(),
             ..self.node.clone()
         };
+        node.http.console_listener = node.http.console_listener.take().map(http);
         ServerConfig {
             node,
             seed: self.seed.wrapping_add(u64::from(at)),

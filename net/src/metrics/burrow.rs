@@ -121,7 +121,18 @@ pub(crate) struct Commits(pub(crate) BTreeMap<Str, Group>);
 impl Commits {
     /// Takes in what was read. Groups and partitions that are not among it are forgotten.
     pub(crate) fn note(&mut self, groups: &[Followed], now_ms: i64) {
-        let mut before = std::mem::take(&mut self.0);
+        let before = std::mem::take(&mut self.0);
+        self.merge(before, groups, now_ms);
+    }
+
+    /// Takes in what was read of some groups, and leaves the others as they are.
+    pub(crate) fn update(&mut self, groups: &[Followed], now_ms: i64) {
+        let before =
+            groups.iter().filter_map(|group| self.0.remove_entry(&group.figures.place.group)).collect();
+        self.merge(before, groups, now_ms);
+    }
+
+    fn merge(&mut self, mut before: BTreeMap<Str, Group>, groups: &[Followed], now_ms: i64) {
         for Followed { figures, ends } in groups.iter().filter(|group| group.figures.kind != GroupKind::Share)
         {
             let name = &figures.place.group;

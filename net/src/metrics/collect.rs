@@ -1,10 +1,11 @@
 //! What a scrape reads: of the node in slices, so that none of them keeps others waiting for longer than a produce does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use klamm_core::figures::{
-    EndOffsets, GroupFigures, Histogram, NodeFigures, PartitionFigures, ShareFigures, Traffic,
+    EndOffsets, GroupFigures, GroupPlace, Histogram, NodeFigures, PartitionFigures, ShareFigures, Throttled,
+    Traffic,
 };
 use klamm_core::image::{PartitionState, Topic};
 use klamm_core::node::Node;
@@ -35,6 +36,11 @@ pub(super) struct Reading {
     pub(super) groups: Vec<Followed>,
     /// With where the log ends that each is about.
     pub(super) shares: Vec<(ShareFigures, Option<EndOffsets>)>,
+    /// `klamm.metrics.groups.max` has left groups out.
+    pub(super) groups_truncated: bool,
+    pub(super) throttling: Vec<Throttled>,
+    /// Inputs that waited for the logic thread when the scrape began.
+    pub(super) queued: usize,
     pub(super) process: Option<Process>,
     pub(super) syncs: Histogram,
     pub(super) connections: Vec<(Str, u64)>,
@@ -89,12 +95,31 @@ impl ClusterPartitions {
 }
 
 /// Reads it; `None` if the node does not answer.
-pub(super) async fn collect<P: Platform>(window: &Window<P>, meters: &Meters) -> Option<Reading> {
+pub(super) async fn collect<P: Platform>(
+    window: &Window<P>,
+    meters: &Meters,
+    groups_max: usize,
+) -> Option<Reading> {
+    let queued = window.queued();
+    let throttling = window.look(Node::throttling).await?;
     let node = window.look(Node::figures).await?;
     // What groups have committed is read before the ends of logs, which only grow: so no lag is below 0.
-    let groups = coordinated(window).await?;
+    let place = |group: &GroupFigures| group.place.clone();
+    let read = |node: &Node, after: Option<GroupPlace>| node.groups_after(after.as_ref(), SLICE);
+    let mut groups = window.walk_at_most(groups_max.saturating_add(1), place, read).await?;
+    let mut groups_truncated = groups.len() > groups_max;
+    groups.truncate(groups_max);
     let place = |share: &ShareFigures| share.place.clone();
-    let shares = window.walk(place, |node, after| node.shares_after(after.as_ref(), SLICE)).await?;
+    let mut shares = window.walk(place, |node, after| node.shares_after(after.as_ref(), SLICE)).await?;
+    // The state of share groups has another coordinator, which has a bound of its own.
+    let mut share_groups = BTreeSet::new();
+    shares.retain(|share| {
+        let group = &share.place.group;
+        let is_kept = share_groups.contains(group)
+            || share_groups.len() < groups_max && share_groups.insert(group.clone());
+        groups_truncated |= !is_kept;
+        is_kept
+    });
     let topic = |(topic, _): &(Str, Traffic)| topic.clone();
     let departed = window.walk(topic, |node, after| node.departed_after(after.as_deref(), SLICE)).await?;
     let id = |partition: &PartitionFigures| partition.id;
@@ -120,6 +145,9 @@ pub(super) async fn collect<P: Platform>(window: &Window<P>, meters: &Meters) ->
         cluster,
         groups,
         shares,
+        groups_truncated,
+        throttling,
+        queued,
         process: None,
         syncs: meters.syncs(),
         connections: meters.connections(),
@@ -128,15 +156,15 @@ pub(super) async fn collect<P: Platform>(window: &Window<P>, meters: &Meters) ->
     })
 }
 
-/// Groups that this node coordinates, and where the logs end that they read.
-pub(super) async fn groups<P: Platform>(window: &Window<P>) -> Option<Vec<Followed>> {
-    let groups = coordinated(window).await?;
+/// Those of these groups that this node coordinates, and where the logs end that they read.
+pub(super) async fn groups<P: Platform>(window: &Window<P>, names: &[Str]) -> Option<Vec<Followed>> {
+    let mut groups = Vec::new();
+    for names in names.chunks(SLICE).map(<[Str]>::to_vec) {
+        let read =
+            move |node: &Node| names.iter().filter_map(|name| node.group_figures(name)).collect::<Vec<_>>();
+        groups.extend(window.look(read).await?);
+    }
     Some(with_ends(window, groups, Vec::new(), Vec::new()).await.0)
-}
-
-async fn coordinated<P: Platform>(window: &Window<P>) -> Option<Vec<GroupFigures>> {
-    let place = |group: &GroupFigures| group.place.clone();
-    window.walk(place, |node, after| node.groups_after(after.as_ref(), SLICE)).await
 }
 
 /// Finds where the logs end that groups read: those that this node leads are in `led`, ordered; of all others the leaders are asked.

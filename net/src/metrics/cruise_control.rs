@@ -38,10 +38,10 @@ const ATTRIBUTES: [(&str, Pick<Histogram>); 4] = [
 pub(super) fn write(text: &mut Text, reading: &Reading, recent: &Recent, names: &[Labels]) {
     traffic(text, recent);
     requests(text, recent);
-    let help = "Requests that are queued between threads: there is one queue, and its end is the socket.";
+    let help = "Inputs that wait for the logic thread. Responses have no shared queue: they go straight to their connection.";
     let mut family = text.family("kafka_network_RequestChannel_Value", Gauge, help);
-    for name in ["RequestQueueSize", "ResponseQueueSize"] {
-        family.add(&Labels::new(&[("name", &name)]), 0);
+    for (name, size) in [("RequestQueueSize", reading.queued), ("ResponseQueueSize", 0)] {
+        family.add(&Labels::new(&[("name", &name)]), size);
     }
     let syncs = recent.now.syncs.since(&recent.before.syncs);
     let label = Labels::new(&[("name", &"LogFlushRateAndTimeMs")]);

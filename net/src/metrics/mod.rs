@@ -13,11 +13,10 @@ mod process;
 mod recent;
 mod strimzi;
 mod text;
+mod watched;
 
 use std::mem;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -29,9 +28,7 @@ pub(crate) use meters::Meters;
 use process::Process;
 use recent::Memory;
 use text::{Labels, Text};
-
-/// Members commit every five seconds unless they are told otherwise: `auto.commit.interval.ms`.
-const BETWEEN_COMMITS: Duration = Duration::from_secs(5);
+use watched::Watched;
 
 /// Answers scrapes, one after another.
 #[derive(Clone)]
@@ -42,21 +39,24 @@ pub(crate) struct Metrics<P: Platform> {
     commits: Arc<Mutex<Commits>>,
     /// The text of the last answer that has been sent. Fresh memory for 30 MB costs as much as writing them.
     spare: Arc<Mutex<String>>,
-    /// Somebody has asked how groups do: their commits are looked at from then on.
-    is_watching: Arc<AtomicBool>,
+    /// The groups that Burrow's API was asked about.
+    watched: Arc<Mutex<Watched>>,
+    /// `klamm.metrics.groups.max`.
+    groups_max: usize,
     /// Whose turn it is: figures that are read twice at once would cost twice, and tell the same.
     turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl<P: Platform> Metrics<P> {
-    pub(crate) fn new(window: Window<P>, meters: Arc<Meters>) -> Self {
+    pub(crate) fn new(window: Window<P>, meters: Arc<Meters>, groups_max: usize) -> Self {
         Self {
             window,
             meters,
             memory: Arc::default(),
             commits: Arc::default(),
             spare: Arc::default(),
-            is_watching: Arc::default(),
+            watched: Arc::default(),
+            groups_max,
             turn: Arc::default(),
         }
     }
@@ -64,7 +64,7 @@ impl<P: Platform> Metrics<P> {
     /// All figures in the text format; `None` if the node does not answer.
     pub(crate) async fn text(&self) -> Option<Bytes> {
         let _turn = self.turn.lock().await;
-        let reading = collect::collect(&self.window, &self.meters).await?;
+        let reading = collect::collect(&self.window, &self.meters, self.groups_max).await?;
         let (memory, commits, now_ms) = (self.memory.clone(), self.commits.clone(), self.wall_ms());
         let spare = mem::take(&mut *lock(&self.spare));
         let text =
@@ -77,32 +77,8 @@ impl<P: Platform> Metrics<P> {
         self.window.platform().now().wall_ms
     }
 
-    /// What the groups of this node have committed lately: since it was asked for first, or scraped.
-    pub(crate) async fn commits(&self) -> Commits {
-        self.look_at_commits().await;
-        if !self.is_watching.swap(true, Ordering::Relaxed) {
-            let own = self.clone();
-            self.window.platform().spawn(async move { own.watch_commits().await });
-        }
-        lock(&self.commits).clone()
-    }
-
-    /// Until the node has ended.
-    async fn watch_commits(self) {
-        let platform = self.window.platform();
-        loop {
-            platform.sleep_until(platform.now().monotonic.after(BETWEEN_COMMITS)).await;
-            if !self.look_at_commits().await {
-                return;
-            }
-        }
-    }
-
-    /// Whether the node answers.
-    async fn look_at_commits(&self) -> bool {
-        let Some(groups) = collect::groups(&self.window).await else { return false };
-        lock(&self.commits).note(&groups, self.wall_ms());
-        true
+    pub(crate) fn window(&self) -> &Window<P> {
+        &self.window
     }
 }
 
@@ -158,6 +134,7 @@ fn write(
     strimzi::write(&mut text, &reading, &recent, &names);
     cruise_control::write(&mut text, &reading, &recent, &names);
     own::write(&mut text, &reading);
+    own::write_throttling(&mut text, &reading);
     own::write_judgements(&mut text, &commits, now_ms);
     text.into_string()
 }

@@ -1,5 +1,10 @@
 //! What no other broker's names have a word for, and the names that Prometheus has for every process.
 
+use std::collections::BTreeMap;
+
+use klamm_core::figures::Throttled;
+use klamm_core::quota::Part;
+
 use super::burrow::{self, Commits};
 use super::collect::{Followed, Reading};
 use super::meters::EVENTS;
@@ -28,7 +33,39 @@ pub(super) fn write(text: &mut Text, reading: &Reading) {
         let labels = Labels::new(&[("consumergroup", &figures.place.group), ("kind", &figures.kind.name())]);
         family.count(&labels, 1);
     }
+    let help = "1 if klamm.metrics.groups.max has left groups out of this response.";
+    text.one("klamm_group_metrics_truncated", Gauge, help, u8::from(reading.groups_truncated));
     process(text, reading);
+}
+
+/// Throttling by quotas. As in Kafka, a label is empty if the quota does not depend on it.
+pub(super) fn write_throttling(text: &mut Text, reading: &Reading) {
+    fn name(part: &Part) -> &str {
+        match part {
+            Part::Named(name) => name,
+            Part::Absent | Part::Default => "",
+        }
+    }
+    let labels = |Throttled { quota, entity, .. }: &Throttled| {
+        let (user, client_id, ip) = (name(&entity.user), name(&entity.client_id), name(&entity.ip));
+        Labels::new(&[("quota", quota), ("user", &user), ("client_id", &client_id), ("ip", &ip)])
+    };
+    // Entities that differ only in an empty name have the same labels, and a series must not appear twice.
+    let mut rows: BTreeMap<Labels, (u64, f64)> = BTreeMap::new();
+    for throttled in &reading.throttling {
+        let (count, seconds) = rows.entry(labels(throttled)).or_default();
+        *count += throttled.count;
+        *seconds += throttled.time.as_secs_f64();
+    }
+    if rows.is_empty() {
+        return;
+    }
+    let help = "Requests or connections that a quota has throttled.";
+    let mut family = text.family("klamm_quota_throttled_total", Counter, help);
+    rows.iter().for_each(|(labels, (count, _))| family.count(labels, *count));
+    let help = "Total time for which a quota has throttled them, in seconds.";
+    let mut family = text.family("klamm_quota_throttle_seconds_total", Counter, help);
+    rows.iter().for_each(|(labels, (_, seconds))| family.measure(labels, *seconds));
 }
 
 /// How often one of [`EVENTS`] has happened.

@@ -98,7 +98,7 @@ impl Family<'_> {
 }
 
 /// Names and values in braces, ready to be written with the blank behind them; made once for all figures that have them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Labels(String);
 
 impl Labels {

@@ -100,7 +100,7 @@ pub struct Bound<P: Platform> {
     listeners: Vec<P::Listener>,
     addresses: Vec<SocketAddr>,
     tls: NodeTls,
-    http: Option<Result<web::Bound<P>, String>>,
+    http: web::Listeners<P>,
     pages: Option<Pages>,
 }
 
@@ -112,7 +112,12 @@ impl<P: Platform> Bound<P> {
 
     /// Where health and metrics will be served, or why they are not; `None` if nobody wants them.
     pub fn http_address(&self) -> Option<Result<SocketAddr, String>> {
-        self.http.as_ref().map(|http| http.as_ref().map(|bound| bound.address).map_err(Clone::clone))
+        self.http.http_address()
+    }
+
+    /// The bound address of `klamm.console.listener`; `None` if the console has no listener of its own.
+    pub fn console_address(&self) -> Option<SocketAddr> {
+        self.http.console_address()
     }
 
     /// Serves these pages beside health and metrics.
@@ -165,7 +170,7 @@ impl<P: Platform> Bound<P> {
         if let Err(error) = kerberos::check(&self.config.node.sasl) {
             return Err(StartError::Config(error.to_string()));
         }
-        let http_address = self.http_address();
+        let (http_address, console_address) = (self.http_address(), self.console_address());
         let Self { platform, config, locks, listeners, addresses, tls, http, pages } = self;
         let memory = Arc::new(Memory::new(config.limits.request_bytes));
         let meters = Arc::new(Meters::default());
@@ -193,10 +198,7 @@ impl<P: Platform> Bound<P> {
         let around = (locks, meters.clone());
         let threads = threads::start(&platform, machine, disk, &config.limits, around, &life, at_others)?;
         let (accepting, stopped) = watch::channel(());
-        if let Some(Ok(http)) = http {
-            let window = Window::new(platform.clone(), &threads.inputs);
-            platform.spawn(web::serve(platform.clone(), http, (window, meters), pages, stopped.clone()));
-        }
+        http.serve(&Window::new(platform.clone(), &threads.inputs), meters, pages, &stopped);
         let acceptor = Arc::new(Acceptor::new(terms, threads.inputs.clone()));
         let accept = move |(listener, name): (P::Listener, Named)| {
             platform.spawn(acceptor.clone().run(platform.clone(), listener, name, stopped.clone()));
@@ -208,6 +210,7 @@ impl<P: Platform> Bound<P> {
         Ok(Server {
             addresses,
             http_address,
+            console_address,
             log_dirs: config.log_dirs,
             inputs: threads.inputs,
             ended: threads.ended,
@@ -223,6 +226,7 @@ impl<P: Platform> Bound<P> {
 pub struct Server {
     addresses: Vec<SocketAddr>,
     http_address: Option<Result<SocketAddr, String>>,
+    console_address: Option<SocketAddr>,
     log_dirs: Vec<PathBuf>,
     inputs: mpsc::Sender<Arrival>,
     ended: watch::Receiver<Option<Ended>>,
@@ -277,7 +281,7 @@ impl Server {
         bind::check(&platform, &mut config)?;
         let locks = bind::lock_directories(&platform, &config.log_dirs)?;
         let (listeners, addresses) = bind::listen(&platform, &mut config).await?;
-        let http = web::bind(&platform, &config.node).await?;
+        let http = web::Listeners::bind(&platform, &config.node).await?;
         Ok(Bound { platform, config, locks, listeners, addresses, tls: NodeTls::new(), http, pages: None })
     }
 
@@ -305,6 +309,11 @@ impl Server {
     /// Where health and metrics are served, or why they are not; `None` if nobody wants them.
     pub fn http_address(&self) -> Option<&Result<SocketAddr, String>> {
         self.http_address.as_ref()
+    }
+
+    /// The bound address of `klamm.console.listener`; `None` if the console has no listener of its own.
+    pub fn console_address(&self) -> Option<SocketAddr> {
+        self.console_address
     }
 
     /// Stops in order: hands over what it leads, answers what it can, closes its logs, leaves the marker of a clean stop.

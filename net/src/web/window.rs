@@ -33,6 +33,11 @@ impl<P: Platform> Window<P> {
         &self.platform
     }
 
+    /// Inputs that wait for the logic thread.
+    pub(crate) fn queued(&self) -> usize {
+        self.inputs.upgrade().map_or(0, |inputs| inputs.max_capacity() - inputs.capacity())
+    }
+
     /// Monotonic time, in seconds.
     pub(crate) fn seconds(&self) -> f64 {
         self.platform.now().monotonic.0 as f64 / 1e9
@@ -55,13 +60,26 @@ impl<P: Platform> Window<P> {
         key: fn(&T) -> K,
         read: fn(&Node, Option<K>) -> Vec<T>,
     ) -> Option<Vec<T>> {
+        self.walk_at_most(usize::MAX, key, read).await
+    }
+
+    /// As [`walk`](Self::walk), but only the first `count_max` items.
+    pub(crate) async fn walk_at_most<T: Send + 'static, K: 'static>(
+        &self,
+        count_max: usize,
+        key: fn(&T) -> K,
+        read: fn(&Node, Option<K>) -> Vec<T>,
+    ) -> Option<Vec<T>> {
+        let mut left = count_max;
         let (found, finding) = oneshot::channel();
         let (mut found, mut parts) = (Some(found), Vec::<Vec<T>>::new());
         let steps = Arc::new(AtomicUsize::new(0));
         let counted = steps.clone();
         let step = move |node: &Node| {
             counted.fetch_add(1, Ordering::Relaxed);
-            let part = read(node, parts.last().and_then(|part| part.last()).map(key));
+            let mut part = read(node, parts.last().and_then(|part| part.last()).map(key));
+            part.truncate(left);
+            left -= part.len();
             if !part.is_empty() {
                 parts.push(part);
                 return found.as_ref().is_some_and(|found| !found.is_closed());

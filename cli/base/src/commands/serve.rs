@@ -297,7 +297,7 @@ async fn serve(
     let clients = config.node.listeners.iter().position(|at| !config.node.is_controller_listener(&at.name));
     let log_dirs = config.log_dirs.clone();
     let waits_for = waits_for(&config.node);
-    let pages = pages(&config.node);
+    let (pages, web) = (pages(&config.node), panel::Web::new(&config.node));
     let mut bound = Server::bind(TokioPlatform::current(), config).await.map_err(|error| told(&error))?;
     pages.into_iter().for_each(|pages| bound.serve_pages(pages));
     bound
@@ -312,10 +312,13 @@ async fn serve(
     };
     if is_ready {
         match (panel, clients) {
-            (Some(panel), Some(clients)) => {
-                panel.print(server.addresses()[clients], server.http_address(), context)
-            }
-            _ => panel::controller(server.addresses()[0], server.http_address(), context),
+            (Some(panel), Some(clients)) => panel.print(
+                server.addresses()[clients],
+                server.http_address(),
+                server.console_address(),
+                context,
+            ),
+            _ => panel::controller(server.addresses()[0], web, server.http_address(), context),
         }
         tokio::select! {
             ended = server.ended() => return outcome(ended, &log_dirs),

@@ -48,6 +48,7 @@ pub(super) fn check(properties: &Properties, context: &Context) -> Outcome {
         }
     }
     errors.extend(kerberos::check(&settings.config.sasl).err());
+    errors.extend(klamm_net::pages::preflight(&settings.config).err());
     let rows = rows(properties, &settings, &errors);
     if context.is_json() {
         let row = |row: &Row| json!({ "line": row.line, "key": row.key, "value": row.value, "fate": row.fate.name(), "note": row.note });

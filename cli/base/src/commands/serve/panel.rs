@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use klamm_core::config::{FlushPolicy, SecurityProtocol};
+use klamm_core::config::{Config, FlushPolicy, SecurityProtocol};
 use klamm_net::ServerConfig;
 use klamm_net::cluster::{Cluster, ClusterConfig};
 use serde_json::{Value, json};
@@ -22,8 +22,39 @@ pub(super) struct Panel {
     is_secured: bool,
     /// How many keys come from the environment.
     variables: usize,
-    /// There are pages for browsers.
+    web: Web,
+}
+
+/// How the HTTP listeners are reached.
+#[derive(Clone, Copy)]
+pub(super) struct Web {
     has_console: bool,
+    has_metrics: bool,
+    scheme: &'static str,
+    /// Of `klamm.console.listener`.
+    console_scheme: &'static str,
+}
+
+impl Web {
+    pub(super) fn new(config: &Config) -> Self {
+        let scheme = |is_tls: bool| if is_tls { "https" } else { "http" };
+        Self {
+            has_console: config.console,
+            has_metrics: config.http.metrics,
+            scheme: scheme(config.http.tls.is_some()),
+            console_scheme: scheme(config.http.console_tls.is_some()),
+        }
+    }
+
+    /// The URL of the console: on its own listener, or else beside the metrics.
+    fn console(self, http: Option<&Http>, own: Option<SocketAddr>) -> Option<String> {
+        let shared = || Some(format!("{}://{}", self.scheme, http_name(http)?));
+        own.map(|own| format!("{}://{own}", self.console_scheme)).or_else(shared).filter(|_| self.has_console)
+    }
+
+    fn paths(self) -> &'static str {
+        if self.has_metrics { "/metrics, /healthz, /readyz" } else { "/healthz, /readyz" }
+    }
 }
 
 impl Panel {
@@ -37,18 +68,25 @@ impl Panel {
             flush: config.node.topic.flush_policy,
             is_secured: config.node.security_protocol(&told.name) != SecurityProtocol::Plaintext,
             variables,
-            has_console: config.node.console,
+            web: Web::new(&config.node),
         })
     }
 
     /// Prints it: a few lines, or one JSON object. `address` is where the clients' listener was bound.
-    pub(super) fn print(&self, address: SocketAddr, http: Option<&Http>, context: &Context) {
+    pub(super) fn print(
+        &self,
+        address: SocketAddr,
+        http: Option<&Http>,
+        console: Option<SocketAddr>,
+        context: &Context,
+    ) {
+        let console = self.web.console(http, console);
         let port = if self.port == 0 { address.port() } else { self.port };
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
         let address = format!("{host}:{port}");
         let dirs: Vec<String> = self.log_dirs.iter().map(|dir| absolute(dir)).collect();
         if context.is_json() {
-            let panel = json!({ "address": address, "data": dirs, "flush": flush_name(self.flush), "http": http_name(http) });
+            let panel = json!({ "address": address, "data": dirs, "flush": flush_name(self.flush), "http": http_name(http), "console": console });
             print_line(&panel.to_string());
             return;
         }
@@ -59,10 +97,10 @@ impl Panel {
         print_line(&format!("  address  {}", bold(&address, context)));
         print_line(&format!("  data     {}", dirs.join(", ")));
         print_line(&format!("  flush    {}", flush_words(self.flush)));
-        if let (true, Some(Ok(http))) = (self.has_console, http) {
-            print_line(&format!("  console  {}", bold(&format!("http://{http}"), context)));
+        if let Some(console) = console {
+            print_line(&format!("  console  {}", bold(&console, context)));
         }
-        print_http(http);
+        print_http(self.web, http);
         if self.variables > 0 {
             let keys = counted(self.variables, "key");
             print_line(&format!(
@@ -77,7 +115,7 @@ impl Panel {
 }
 
 /// What a controller without clients says.
-pub(super) fn controller(address: SocketAddr, http: Option<&Http>, context: &Context) {
+pub(super) fn controller(address: SocketAddr, web: Web, http: Option<&Http>, context: &Context) {
     if context.is_json() {
         print_line(&json!({ "controller": address.to_string(), "http": http_name(http) }).to_string());
         return;
@@ -87,17 +125,18 @@ pub(super) fn controller(address: SocketAddr, http: Option<&Http>, context: &Con
     }
     print_head("is ready: a controller without clients", context);
     print_line(&format!("  address  {}", bold(&address.to_string(), context)));
-    print_http(http);
+    print_http(web, http);
     print_line("");
     print_line("Ctrl-C stops it.");
 }
 
 /// What a cluster in one process says.
 pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Context) {
-    let flush = config.node.topic.flush_policy;
+    let (flush, web) = (config.node.topic.flush_policy, Web::new(&config.node));
+    let console = |member: &klamm_net::cluster::Member| web.console(member.http.as_ref(), member.console);
     let addresses: Vec<String> = cluster.members.iter().map(|member| member.address.to_string()).collect();
     if context.is_json() {
-        let node = |member: &klamm_net::cluster::Member| json!({ "id": member.id, "address": member.address.to_string(), "data": absolute(&member.directory), "http": http_name(member.http.as_ref()) });
+        let node = |member: &klamm_net::cluster::Member| json!({ "id": member.id, "address": member.address.to_string(), "data": absolute(&member.directory), "http": http_name(member.http.as_ref()), "console": console(member) });
         let panel = json!({
             "cluster_id": cluster.cluster_id.to_base64(),
             "address": addresses.join(","),
@@ -118,11 +157,10 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
     let (replicas, min_isr) = (config.node.default_replication_factor, config.node.topic.min_insync_replicas);
     print_line(&format!("  topics   {replicas} replicas, acks=all needs {min_isr} of them"));
     print_line(&format!("  flush    {}", flush_words(flush)));
-    let mut served = cluster.members.iter().filter_map(|member| member.http.as_ref()?.as_ref().ok());
-    if let (true, Some(first)) = (config.node.console, served.next()) {
-        print_line(&format!("  console  {}", bold(&format!("http://{first}"), context)));
+    if let Some(first) = cluster.members.iter().find_map(console) {
+        print_line(&format!("  console  {}", bold(&first, context)));
     }
-    print_http_of_all(cluster);
+    print_http_of_all(web, cluster);
     let data = match &*config.directory {
         directory if directory == Path::new(super::DIRECTORY) => String::new(),
         directory => format!(" --data {}", quoted(&directory.display().to_string())),
@@ -142,22 +180,23 @@ fn http_name(http: Option<&Http>) -> Option<String> {
     http?.as_ref().ok().map(ToString::to_string)
 }
 
-fn print_http(http: Option<&Http>) {
+fn print_http(web: Web, http: Option<&Http>) {
     match http {
         None => {}
-        Some(Ok(address)) => print_line(&format!("  http     http://{address}: /metrics, /healthz, /readyz")),
+        Some(Ok(address)) => print_line(&format!("  http     {}://{address}: {}", web.scheme, web.paths())),
         Some(Err(reason)) => print_line(&format!("  http     off: {reason}")),
     }
 }
 
-fn print_http_of_all(cluster: &Cluster) {
+fn print_http_of_all(web: Web, cluster: &Cluster) {
     let (served, refused): (Vec<_>, Vec<_>) =
         cluster.members.iter().filter_map(|member| member.http.as_ref()).partition(|http| http.is_ok());
-    let served: Vec<String> = served.into_iter().flatten().map(|it| format!("http://{it}")).collect();
+    let served: Vec<String> =
+        served.into_iter().flatten().map(|it| format!("{}://{it}", web.scheme)).collect();
     if !served.is_empty() {
-        print_line(&format!("  http     {}: /metrics, /healthz, /readyz", served.join(", ")));
+        print_line(&format!("  http     {}: {}", served.join(", "), web.paths()));
     }
-    refused.into_iter().for_each(|http| print_http(Some(http)));
+    refused.into_iter().for_each(|http| print_http(web, Some(http)));
 }
 
 /// Where commands look if they are told nothing.
