@@ -57,6 +57,10 @@ pub enum Happening {
     /// A replica is in sync.
     JoinedIsr(BrokerId),
     /// A reassignment of partitions has started.
+    ReassignmentStarted,
+    /// A reassignment was cancelled before it completed.
+    ReassignmentCancelled,
+    /// Partitions have new replicas: a reassignment has completed.
     ReplicasChanged,
     /// Topics were created.
     TopicCreated,
@@ -239,10 +243,8 @@ impl Timeline {
                 self.add(at, Happening::JoinedIsr(*new), Some(name.clone()), None);
             }
         }
-        // A reassignment changes the replicas when it starts and again when it ends. It counts once.
-        let has_ended = before.is_reassigned() && !after.is_reassigned();
-        if after.replicas != before.replicas && !has_ended {
-            self.add(at, Happening::ReplicasChanged, Some(name), None);
+        if let Some(what) = reassignment(before, &after) {
+            self.add(at, what, Some(name), None);
         }
     }
 
@@ -283,8 +285,12 @@ impl Timeline {
         let known = name.as_ref().and_then(|_| self.moments.iter_mut().rev().take(OPEN_MAX).find(is_same));
         if let Some(moment) = known {
             let moment = Arc::make_mut(moment);
-            moment.count += 1;
             moment.after_ms = moment.after_ms.max(after_ms);
+            // A partition that changes twice within a moment is still one partition.
+            if name.as_ref().is_some_and(|name| moment.names.contains(name)) {
+                return;
+            }
+            moment.count += 1;
             if moment.names.len() < NAMED_MAX {
                 moment.names.extend(name);
             }
@@ -297,6 +303,20 @@ impl Timeline {
         let moment = Moment { at_ms, offset, what, count: names.len(), names, after_ms };
         self.moments.push_back(Arc::new(moment));
     }
+}
+
+/// The step of a reassignment that a change is, if it is one.
+fn reassignment(before: &PartitionState, after: &PartitionState) -> Option<Happening> {
+    if after.is_reassigned() {
+        let is_new = (&before.adding, &before.removing) != (&after.adding, &after.removing);
+        return is_new.then_some(Happening::ReassignmentStarted);
+    }
+    let is_undone = before.adding.iter().any(|id| !after.replicas.contains(id))
+        || before.removing.iter().any(|id| after.replicas.contains(id));
+    if is_undone {
+        return Some(Happening::ReassignmentCancelled);
+    }
+    (before.is_reassigned() || after.replicas != before.replicas).then_some(Happening::ReplicasChanged)
 }
 
 #[cfg(test)]
@@ -392,6 +412,34 @@ mod tests {
         cluster.change(0, 2, &[2]);
         let unclean = Happening::LeaderElected { from: Some(1), to: 2, is_unclean: true };
         assert!(cluster.timeline.moments.iter().any(|it| it.what == unclean));
+    }
+
+    /// Goal: the start and the end of a reassignment each count a partition once, however quickly they follow each other.
+    #[test]
+    fn reassigned_partitions_are_counted_once() {
+        let mut cluster = Cluster::new(3);
+        let before = cluster.timeline.moments.len();
+        let mut step = |partition_id, replicas: &[BrokerId], adding: &[BrokerId], removing: &[BrokerId]| {
+            cluster.apply(PartitionChangeRecord {
+                partition_id,
+                topic_id: TOPIC,
+                replicas: Some(replicas.to_vec()),
+                isr: Some(vec![1]),
+                adding_replicas: Some(adding.to_vec()),
+                removing_replicas: Some(removing.to_vec()),
+                ..Default::default()
+            });
+        };
+        (0..3).for_each(|partition| step(partition, &[1, 3, 2], &[3], &[2]));
+        (0..2).for_each(|partition| step(partition, &[1, 3], &[], &[]));
+        step(2, &[1, 2], &[], &[]);
+        let told = cluster.timeline.moments.iter().skip(before + 1).map(|it| (it.what.clone(), it.count));
+        let expected = [
+            (Happening::ReassignmentStarted, 3),
+            (Happening::ReplicasChanged, 2),
+            (Happening::ReassignmentCancelled, 1),
+        ];
+        assert_eq!(told.collect::<Vec<_>>(), expected);
     }
 
     /// Goal: a cluster that changes for years costs no more memory than one of a day.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use klamm_core::client::admin::LogDir;
+use klamm_core::security::acl::Operation;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::{ErrorCode, Str};
 
 use super::fields::encoded;
+use super::rights::Right;
 use super::{Visit, shown};
 use crate::exit::Failure;
 use crate::render::human_bytes;
@@ -15,6 +17,12 @@ use crate::render::human_bytes;
 const TOPICS_MAX: usize = 25;
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
+    if !visit.may(Right::on_cluster(Operation::Describe)) {
+        return Ok(Page::plain(
+            "Disks",
+            "You are not authorized to see log directories: that requires Describe on the cluster.",
+        ));
+    }
     let (brokers, are_all) = visit.admin.describe_log_dirs_soon()?;
     let failed = brokers.values().flatten().filter(|directory| directory.error != ErrorCode::NONE).count();
     let mut page = match failed {

@@ -1,6 +1,9 @@
 //! The listener of the node by which its console reaches the cluster.
 
-use klamm_core::config::{Config, Listener, SecurityProtocol};
+use std::net::UdpSocket;
+
+use klamm_core::config::{Config, Listener, SecurityProtocol, StoreTexts};
+use klamm_core::security::acl::Host;
 use klamm_core::security::sasl::{Mechanism, Scram};
 
 use crate::client_properties::ClientProperties;
@@ -8,17 +11,8 @@ use crate::connection::ClusterOptions;
 use crate::exit::Failure;
 
 /// Mechanisms for people with a password, the safest first.
-const BY_PASSWORD: [Mechanism; 3] =
+pub(super) const BY_PASSWORD: [Mechanism; 3] =
     [Mechanism::Scram(Scram::Sha512), Mechanism::Scram(Scram::Sha256), Mechanism::Plain];
-/// What the node knows of TLS and its console needs, too. The node's own key is not among it: nobody may act in its name.
-const TLS_KEYS: [&str; 6] = [
-    "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.type",
-    "ssl.truststore.certificates",
-    "ssl.endpoint.identification.algorithm",
-    "ssl.enabled.protocols",
-];
 /// Nobody waits longer for a page, in milliseconds.
 const PATIENCE_MS: u32 = 5_000;
 
@@ -29,51 +23,82 @@ pub(super) struct Door {
     protocol: SecurityProtocol,
     /// How people can log in there; empty if nobody has to.
     pub(super) mechanisms: Vec<Mechanism>,
-    tls: Vec<(String, String)>,
+    /// How the listener is verified. The node's own key is not among it: a visitor must not act in the node's name.
+    tls: StoreTexts,
 }
 
 impl Door {
-    /// The best of a node's listeners for clients: one where people log in with a password, or else one that asks nobody. `None` if
-    /// there is neither.
-    pub(super) fn of(config: &Config) -> Option<Self> {
-        let between_brokers = config.inter_broker_listener_name();
-        let mut doors: Vec<(bool, Self)> = config
+    /// The listeners that the console can use, the inter-broker listener first because all brokers are reachable on it: all that accept
+    /// passwords, or else one without authentication.
+    ///
+    /// # Errors
+    /// There is none: why, and what to do.
+    pub(super) fn all(config: &Config) -> Result<Vec<Self>, String> {
+        let chosen = config.http.broker_listener.as_ref();
+        let mut listeners: Vec<&Listener> = config
             .broker_listeners()
-            .filter_map(|listener| {
-                Some((Some(&listener.name) == between_brokers.as_ref(), Self::at(config, listener)?))
-            })
+            .filter(|listener| chosen.is_none_or(|name| *name == listener.name))
             .collect();
-        // Other brokers are surely reached by the one that they use among themselves.
-        doors.sort_by_key(|(is_between, door)| (door.mechanisms.is_empty(), !is_between));
-        doors.into_iter().next().map(|(_, door)| door)
+        let between_brokers = config.inter_broker_listener_name();
+        listeners.sort_by_key(|listener| Some(&listener.name) != between_brokers.as_ref());
+        let (mut doors, mut reasons) = (Vec::new(), Vec::new());
+        for listener in listeners {
+            match Self::at(config, listener) {
+                Ok(door) => doors.push(door),
+                Err(reason) => reasons.push(format!("Listener {} {reason}.", listener.name)),
+            }
+        }
+        if doors.iter().any(|door| !door.mechanisms.is_empty()) {
+            doors.retain(|door| !door.mechanisms.is_empty());
+        } else {
+            doors.truncate(1);
+        }
+        if doors.is_empty() {
+            return Err(format!(
+                "The console logs in with a password, and this broker has no listener for that. {} Add a SASL_SSL listener with \
+                 SCRAM-SHA-512 that does not require client certificates, or use the command line with --command-config.",
+                reasons.join(" ")
+            ));
+        }
+        Ok(doors)
     }
 
-    fn at(config: &Config, listener: &Listener) -> Option<Self> {
+    fn at(config: &Config, listener: &Listener) -> Result<Self, &'static str> {
         let protocol = config.security_protocol(&listener.name);
         let known = config.sasl.listeners.get(&listener.name);
         let is_known = |mechanism: &Mechanism| known.is_some_and(|known| known.contains_key(mechanism));
         let mechanisms: Vec<Mechanism> = BY_PASSWORD.into_iter().filter(is_known).collect();
-        if protocol.uses_sasl() && mechanisms.is_empty() {
-            return None;
+        if config.http.certificate_listeners.contains(&listener.name) {
+            return Err("requires a client certificate");
         }
-        let prefix = format!("listener.name.{}.", listener.name.to_lowercase());
-        let value =
-            |key: &str| config.given.get(format!("{prefix}{key}").as_str()).or_else(|| config.given.get(key));
-        let tls = TLS_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), value(key)?.to_string())));
+        if protocol.uses_sasl() && mechanisms.is_empty() {
+            return Err("offers neither SCRAM nor PLAIN");
+        }
         let host = &listener.advertised_host;
         let host = if host.contains(':') { format!("[{host}]") } else { host.to_string() };
-        Some(Self {
+        Ok(Self {
             address: format!("{host}:{}", listener.advertised_port),
             protocol,
             mechanisms,
-            tls: if protocol.uses_tls() { tls.collect() } else { Vec::new() },
+            tls: config.http.broker_trust.get(&listener.name).cloned().unwrap_or_default(),
         })
+    }
+
+    /// The address that the broker sees the console's connections come from. May block to resolve a name.
+    pub(super) fn source(&self) -> Host {
+        // Connecting a datagram socket only selects the route: nothing is sent.
+        let route = |any: &str| {
+            let socket = UdpSocket::bind((any, 0)).ok()?;
+            socket.connect(&self.address).ok()?;
+            Some(socket.local_addr().ok()?.ip().to_canonical())
+        };
+        route("::").or_else(|| route("0.0.0.0")).map_or_else(|| Host::Name("unknown".into()), Host::Address)
     }
 
     /// How a client gets in, as this user where there are users.
     pub(super) fn options(&self, login: Option<(Mechanism, &str, &str)>) -> Result<ClusterOptions, Failure> {
         let mut pairs = vec![("security.protocol".to_owned(), self.protocol.name().to_owned())];
-        pairs.extend(self.tls.iter().cloned());
+        pairs.extend(self.tls.iter().map(|(key, value)| (key.to_string(), value.reveal().to_owned())));
         if let Some((mechanism, user, password)) = login {
             for (key, value) in
                 [("sasl.mechanism", mechanism.name()), ("sasl.username", user), ("sasl.password", password)]
@@ -94,7 +119,7 @@ mod tests {
 
     fn door(lines: &[(&str, &str)]) -> Option<Door> {
         let settings = Settings::from_properties(Config::default(), lines.iter().copied());
-        Door::of(&settings.unwrap_or_else(|errors| panic!("{errors:?}")).config)
+        Door::all(&settings.unwrap_or_else(|errors| panic!("{errors:?}")).config).ok()?.into_iter().next()
     }
 
     /// Goal: people are asked who they are wherever brokers can be told.

@@ -1,101 +1,145 @@
 //! The first visit, logging in, and logging out.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Extension, Form};
+use axum::extract::{DefaultBodyLimit, Extension, Form};
 use axum::http::header::SET_COOKIE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Redirect, Response};
-use axum::routing::{get, post};
-use klamm_core::security::sasl::{Credential, Scram};
-use klamm_net::pages::{Router, Visitor};
+use axum::routing::{MethodRouter, get, post};
+use klamm_core::node::Node;
+use klamm_core::security::Principal;
+use klamm_core::security::acl::Asker;
+use klamm_core::security::sasl::{Credential, Mechanism, Scram};
+use klamm_net::pages::{Site, Visitor};
 use klamm_reports::html::{Page, escaped};
+use tokio::time::Instant;
 
 use super::access::{alter_user, with_password};
-use super::door::Door;
+use super::door::{BY_PASSWORD, Door};
 use super::fields::Fields;
+use super::standing::{Credentials, Login, Standing, credentials, may_act_as};
 use super::{Console, forms, frame, sessions};
-use crate::connection::{AdminSession, ClusterOptions};
+use crate::connection::AdminSession;
 use crate::exit::{Exit, Failure};
 
 /// A password of the first administrator has so many letters.
 const PASSWORD_MIN: usize = 8;
-/// Whoever is refused waits before it is told.
+/// A refused login takes at least this long, whether or not the user exists.
 const DELAY: Duration = Duration::from_millis(500);
+/// The size of the forms that can be sent without a login.
+const FORM_BYTES_MAX: usize = 16 << 10;
+/// Headers that reverse proxies add.
+const PROXY_HEADERS: [&str; 6] =
+    ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
+/// How to get the first user without the console.
+const ADD_USER: &str = "Create a user with `klamm user add admin`, then reload this page.";
+
+/// Where a request comes from.
+pub(super) struct Caller {
+    pub(super) headers: HeaderMap,
+    pub(super) visitor: Visitor,
+    pub(super) site: Site,
+}
+
+impl Caller {
+    /// Whether the browser runs on the broker's machine. Behind a proxy on that machine, every browser seems to.
+    fn is_local(&self) -> bool {
+        self.visitor.0.ip().to_canonical().is_loopback()
+            && (self.site.is_tls || Site::is_direct(&self.headers))
+            && self.site.public_origins.is_empty()
+            && !PROXY_HEADERS.iter().any(|name| self.headers.contains_key(*name))
+    }
+}
 
 /// Who may come in.
 enum Entry {
     /// People with a password, which brokers check, or the node where they ask nobody.
-    Login(Door),
+    Login(Vec<Door>),
     /// Nobody yet: the cluster has no user, and brokers ask nobody.
     First(Door),
     /// Nobody.
-    Closed(&'static str),
+    Closed(Response),
 }
 
 impl Entry {
-    async fn of(console: &Console) -> Self {
-        let look = |node: &klamm_core::node::Node| (Door::of(node.config()), node.image().has_scram_users());
+    async fn of(console: &Console, caller: &Caller) -> Self {
+        let look = |node: &Node| (Door::all(node.config()), node.image().has_scram_users());
+        let closed = |why: &str| Self::Closed(closed(why));
         match console.view.look(look).await {
-            None => Self::Closed("The node does not answer. See whether it has stopped."),
-            Some((None, _)) => Self::Closed(
-                "This node has no listener where people can log in with a password. Add SCRAM-SHA-512 to sasl.enabled.mechanisms, \
-                 or visit the console of a broker that has one.",
-            ),
-            Some((Some(door), has_users)) => match door.mechanisms.is_empty() && !has_users {
-                true => Self::First(door),
-                false => Self::Login(door),
-            },
+            None => Self::Closed(no_response()),
+            Some((Err(why), _)) => closed(&why),
+            Some((Ok(doors), has_users)) if has_users || !doors[0].mechanisms.is_empty() => {
+                Self::Login(doors)
+            }
+            Some(_) if console.is_read_only => closed(&format!(
+                "The cluster has no users, and a read-only console cannot create one. {ADD_USER}"
+            )),
+            Some(_) if !caller.is_local() => closed(&format!(
+                "The cluster has no users. The first visit sets the administrator's password only from the broker's machine, and not \
+                 behind a proxy. {ADD_USER}"
+            )),
+            Some((Ok(mut doors), _)) => Self::First(doors.remove(0)),
         }
     }
 }
 
-pub(super) fn router(console: &Arc<Console>) -> Router {
-    let (page, login, first, out) = (console.clone(), console.clone(), console.clone(), console.clone());
-    Router::new()
-        .route(
-            "/login",
-            get(move |Extension(visitor): Extension<Visitor>| async move { begin(&page, visitor).await })
-                .post(move |headers: HeaderMap, Form(given): Form<Vec<(String, String)>>| async move {
-                    log_in(&login, &headers, &Fields(given)).await
-                }),
-        )
-        .route(
-            "/first",
-            post(
-                move |headers: HeaderMap,
-                      Extension(visitor): Extension<Visitor>,
-                      Form(given): Form<Vec<(String, String)>>| async move {
-                    first_visit(&first, &headers, visitor, &Fields(given)).await
-                },
-            ),
-        )
-        .route(
-            "/logout",
-            post(move |headers: HeaderMap| async move {
-                let gone = out.sessions.end(&headers);
-                ([(SET_COOKIE, gone)], Redirect::to("/login")).into_response()
-            }),
-        )
+pub(super) fn login_route(console: &Arc<Console>) -> MethodRouter {
+    let (page, console) = (console.clone(), console.clone());
+    let show = move |headers, Extension(visitor), Extension(site)| async move {
+        begin(&page, &Caller { headers, visitor, site }).await
+    };
+    let submit = move |headers, Extension(visitor), Extension(site), Form(given)| async move {
+        log_in(&console, &Caller { headers, visitor, site }, &Fields(given)).await
+    };
+    get(show).post(submit).layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
 }
 
-fn is_local(address: IpAddr) -> bool {
-    address.to_canonical().is_loopback()
+pub(super) fn first_route(console: &Arc<Console>) -> MethodRouter {
+    let console = console.clone();
+    let submit = move |headers, Extension(visitor), Extension(site), Form(given)| async move {
+        first_visit(&console, &Caller { headers, visitor, site }, &Fields(given)).await
+    };
+    post(submit).layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
+}
+
+pub(super) fn logout_route(console: &Arc<Console>) -> MethodRouter {
+    let console = console.clone();
+    post(move |headers: HeaderMap, Extension(site): Extension<Site>| async move {
+        if !sessions::is_from(&site, &headers) {
+            return foreign_origin();
+        }
+        // Browsers send no cookie with a form of another site, but would honour one that the response clears.
+        let gone = console.sessions.of(&headers).map(|_| [(SET_COOKIE, console.sessions.end(&headers))]);
+        (gone, Redirect::to("/login")).into_response()
+    })
 }
 
 /// What somebody sees who has not logged in.
-pub(super) async fn begin(console: &Console, visitor: Visitor) -> Response {
-    match Entry::of(console).await {
-        Entry::Closed(why) => closed(why),
-        Entry::First(_) if !is_local(visitor.0.ip()) => closed(
-            "The first visit sets the administrator's password, and has to come from the machine of the broker. Open the page there, \
-             or through a tunnel: ssh -L 9404:localhost:9404 BROKER",
-        ),
+pub(super) async fn begin(console: &Console, caller: &Caller) -> Response {
+    match Entry::of(console, caller).await {
+        Entry::Closed(response) => response,
         Entry::First(_) => frame::bare(first_page("")).into_response(),
         Entry::Login(_) => frame::bare(login_page("")).into_response(),
     }
+}
+
+/// The response to a form that was sent from another site.
+pub(super) fn foreign_origin() -> Response {
+    let why = "the form was sent from another site. For a console behind a reverse proxy, set klamm.http.public.url to the address \
+               that the browser shows\n";
+    (StatusCode::FORBIDDEN, why).into_response()
+}
+
+pub(super) fn no_response() -> Response {
+    let page = Page::judged(
+        "Klamm",
+        false,
+        "✗ unavailable",
+        "The node does not respond. Check whether it has stopped.",
+    );
+    (StatusCode::SERVICE_UNAVAILABLE, frame::bare(page)).into_response()
 }
 
 fn closed(why: &str) -> Response {
@@ -139,47 +183,68 @@ fn form(page: &mut Page, refusal: &str, action: &str, user: &str, kind: &str, mo
     ));
 }
 
-async fn log_in(console: &Console, headers: &HeaderMap, fields: &Fields) -> Response {
-    if !sessions::is_own(headers) {
-        return StatusCode::FORBIDDEN.into_response();
+async fn log_in(console: &Console, caller: &Caller, fields: &Fields) -> Response {
+    if !sessions::is_from(&caller.site, &caller.headers) {
+        return foreign_origin();
     }
-    let door = match Entry::of(console).await {
-        Entry::Login(door) => door,
+    let doors = match Entry::of(console, caller).await {
+        Entry::Login(doors) => doors,
         Entry::First(_) => return Redirect::to("/login").into_response(),
-        Entry::Closed(why) => return closed(why),
+        Entry::Closed(response) => return response,
     };
-    let (user, password) = (fields.text("user").to_owned(), fields.raw("password").to_owned());
-    let checked = if door.mechanisms.is_empty() {
-        let known = known(console, &user).await;
-        on_thread(move || check_here(&door, &known, &password)).await
-    } else {
-        let user = user.clone();
-        on_thread(move || check_at_broker(&door, &user, &password)).await
-    };
-    match checked {
-        Ok(options) => {
-            tracing::info!(target: "klamm::console", %user, "logged in");
-            let_in(console, &user, options)
+    let (began, client) = (Instant::now(), caller.visitor.0.ip().to_canonical());
+    let user = fields.text("user");
+    match authenticate(console, doors, user, fields.raw("password")).await {
+        Ok(login) => {
+            tracing::info!(target: "klamm::console", %user, %client, "logged in");
+            let_in(console, caller, login)
         }
         Err(failure) => {
-            tracing::warn!(target: "klamm::console", %user, reason = %failure.why, "a login was refused");
-            tokio::time::sleep(DELAY).await;
+            tracing::warn!(target: "klamm::console", %user, %client, reason = %failure.why, "a login was refused");
+            tokio::time::sleep_until(began + DELAY).await;
             let told = format!("{}: {}", failure.what, failure.why);
             (StatusCode::UNAUTHORIZED, frame::bare(login_page(&told))).into_response()
         }
     }
 }
 
+async fn authenticate(
+    console: &Console,
+    doors: Vec<Door>,
+    user: &str,
+    password: &str,
+) -> Result<Login, Failure> {
+    let known = known(console, user).await;
+    let (user, password) = (user.to_owned(), password.to_owned());
+    let login = on_thread(console, move || match doors[0].mechanisms.is_empty() {
+        true => check_here(&doors[0], user, known, &password),
+        false => check_at_broker(&doors, user, known, &password),
+    });
+    let login = login.await?;
+    match login.standing(&console.view).await {
+        Standing::Valid => Ok(login),
+        Standing::NotAdministrator => Err(not_administrator(&login.user)),
+        Standing::Revoked | Standing::Unknown => Err(refused()),
+    }
+}
+
 /// Begins a session on the first page.
-fn let_in(console: &Console, user: &str, options: ClusterOptions) -> Response {
-    let cookie = console.sessions.begin(user, options);
+fn let_in(console: &Console, caller: &Caller, login: Login) -> Response {
+    let cookie = console.sessions.begin(login, sessions::is_secure(&caller.site, &caller.headers));
     ([(SET_COOKIE, cookie)], Redirect::to("/")).into_response()
 }
 
 async fn on_thread<T: Send + 'static>(
+    console: &Console,
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
+    // The work holds the permit, because it continues when the client disconnects.
+    let permit = console.logins.clone().acquire_owned().await;
     let failed = |_| Err(Failure::new(Exit::Failure, "cannot log in", "an internal check failed"));
+    let work = move || {
+        let _permit = permit;
+        work()
+    };
     tokio::task::spawn_blocking(work).await.unwrap_or_else(failed)
 }
 
@@ -187,50 +252,83 @@ fn refused() -> Failure {
     Failure::new(Exit::Failure, "You are not let in", "there is no such user, or the password is another one")
 }
 
+fn not_administrator(user: &str) -> Failure {
+    let why = format!(
+        "this broker has ACLs but no listener with SCRAM or PLAIN, so the console cannot apply the ACLs of User:{user} and admits only \
+         administrators. Add a SASL listener, or add User:{user} to super.users"
+    );
+    Failure::new(Exit::Failure, "Access denied", why)
+}
+
 /// What the node keeps of a user's passwords.
-async fn known(console: &Console, user: &str) -> Vec<(Scram, Credential)> {
+async fn known(console: &Console, user: &str) -> Credentials {
     let user = user.to_owned();
-    let look = move |node: &klamm_core::node::Node| {
-        let of = |scram: Scram| Some((scram, node.image().credential(scram, &user)?));
-        Scram::ALL.into_iter().filter_map(of).collect()
-    };
-    console.view.look(look).await.unwrap_or_default()
+    console.view.look(move |node| credentials(node, &user)).await.unwrap_or_default()
+}
+
+fn anonymous(door: &Door) -> Asker {
+    Asker { principal: Principal::anonymous(), host: door.source() }
 }
 
 /// Where brokers ask nobody, the node compares what it keeps of the password.
-fn check_here(door: &Door, known: &[(Scram, Credential)], password: &str) -> Result<ClusterOptions, Failure> {
+fn check_here(door: &Door, user: String, credentials: Credentials, password: &str) -> Result<Login, Failure> {
     let is_right = |(scram, known): &(Scram, Credential)| {
         let salted = scram.salt_password(password.as_bytes(), &known.salt, known.iterations);
         Credential::new(*scram, &salted, known.salt.clone(), known.iterations) == *known
     };
-    match known.iter().any(is_right) {
-        true => door.options(None),
+    match credentials.iter().any(is_right) {
+        true => Ok(Login { user, options: door.options(None)?, asker: anonymous(door), credentials }),
         false => Err(refused()),
     }
 }
 
-/// Where brokers ask who somebody is, they decide.
-fn check_at_broker(door: &Door, user: &str, password: &str) -> Result<ClusterOptions, Failure> {
+/// Tries the mechanisms of all listeners: administrators may use SCRAM on one while brokers use PLAIN on another.
+fn check_at_broker(
+    doors: &[Door],
+    user: String,
+    credentials: Credentials,
+    password: &str,
+) -> Result<Login, Failure> {
+    if user.is_empty() || password.is_empty() {
+        return Err(refused());
+    }
+    let mut mechanisms = BY_PASSWORD;
+    // A mechanism that cannot succeed is tried last, so that a correct password leaves no refusal in the log.
+    mechanisms.sort_by_key(|mechanism| match mechanism {
+        Mechanism::Scram(scram) => !credentials.iter().any(|(known, _)| known == scram),
+        _ => false,
+    });
     let mut refusal = refused();
-    for mechanism in &door.mechanisms {
-        let options = door.options(Some((*mechanism, user, password)))?;
-        match AdminSession::quiet(&options, "klamm-console")?.describe_cluster() {
-            Ok(_) => return Ok(options),
-            // Somebody else than the password is the reason.
-            Err(failure) if failure.exit == Exit::Unreachable => return Err(failure),
-            Err(failure) if !failure.what.starts_with("cannot log in") => refusal = failure,
-            Err(_) => {}
+    for mechanism in mechanisms {
+        for door in doors.iter().filter(|door| door.mechanisms.contains(&mechanism)) {
+            let options = door.options(Some((mechanism, &user, password)))?;
+            match AdminSession::quiet(&options, "klamm-console")
+                .and_then(|mut admin| admin.describe_cluster())
+            {
+                Ok(_) => {
+                    let asker = Asker { principal: Principal::user(user.as_str()), host: door.source() };
+                    return Ok(Login { user, options, asker, credentials });
+                }
+                Err(failure) if !failure.what.starts_with("cannot log in") => refusal = failure,
+                // All listeners share the SCRAM credentials. Users of PLAIN are configured per listener.
+                Err(_) if mechanism != Mechanism::Plain => break,
+                Err(_) => {}
+            }
         }
     }
     Err(refusal)
 }
 
-async fn first_visit(console: &Console, headers: &HeaderMap, visitor: Visitor, fields: &Fields) -> Response {
-    if !sessions::is_own(headers) || !is_local(visitor.0.ip()) {
-        return StatusCode::FORBIDDEN.into_response();
+async fn first_visit(console: &Console, caller: &Caller, fields: &Fields) -> Response {
+    if !sessions::is_own(&caller.headers) {
+        return foreign_origin();
     }
-    let Entry::First(door) = Entry::of(console).await else { return Redirect::to("/login").into_response() };
-    let (user, password) = (fields.text("user").to_owned(), fields.raw("password").to_owned());
+    let door = match Entry::of(console, caller).await {
+        Entry::First(door) => door,
+        Entry::Login(_) => return Redirect::to("/login").into_response(),
+        Entry::Closed(response) => return response,
+    };
+    let (user, password) = (fields.text("user"), fields.raw("password"));
     let wrong = match () {
         () if user.is_empty() => "The name is missing.",
         () if password.chars().count() < PASSWORD_MIN => "The password has fewer than eight letters.",
@@ -240,12 +338,10 @@ async fn first_visit(console: &Console, headers: &HeaderMap, visitor: Visitor, f
     if !wrong.is_empty() {
         return (StatusCode::BAD_REQUEST, frame::bare(first_page(wrong))).into_response();
     }
-    let name = user.clone();
-    let made = on_thread(move || make_user(&door, &name, &password)).await;
-    match made {
-        Ok(options) => {
+    match make_user(console, door, user, password).await {
+        Ok(login) => {
             tracing::info!(target: "klamm::console", %user, "the first administrator has a password");
-            let_in(console, &user, options)
+            let_in(console, caller, login)
         }
         Err(failure) => {
             let told = failure.to_string();
@@ -254,9 +350,22 @@ async fn first_visit(console: &Console, headers: &HeaderMap, visitor: Visitor, f
     }
 }
 
-fn make_user(door: &Door, name: &str, password: &str) -> Result<ClusterOptions, Failure> {
-    let options = door.options(None)?;
-    let changes = with_password(name, password)?;
-    alter_user(&mut AdminSession::quiet(&options, "klamm-console")?, "cannot make the user", changes)?;
-    Ok(options)
+async fn make_user(console: &Console, door: Door, user: &str, password: &str) -> Result<Login, Failure> {
+    let (at, name) = (door.clone(), user.to_owned());
+    let asker = on_thread(console, move || Ok(anonymous(&at))).await?;
+    if console.view.look(move |node| may_act_as(node, &name, &asker)).await == Some(false) {
+        return Err(not_administrator(user));
+    }
+    let (options, name, secret) = (door.options(None)?, user.to_owned(), password.to_owned());
+    let create = move || {
+        let changes = with_password(&name, &secret)?;
+        alter_user(&mut AdminSession::quiet(&options, "klamm-console")?, "cannot make the user", changes)
+    };
+    on_thread(console, create).await?;
+    // The controller has committed the credentials, but this node may not have applied them yet.
+    let deadline = Instant::now() + Duration::from_secs(10);
+    while known(console, user).await.len() < Scram::ALL.len() && Instant::now() < deadline {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    authenticate(console, vec![door], user, password).await
 }

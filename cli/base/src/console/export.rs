@@ -1,94 +1,142 @@
 //! Records as files: JSON lines for programs, a table for spreadsheets.
+//!
+//! An export holds every matching record and is sent while it is read. If reading fails midway, the response is aborted, so that the
+//! browser reports a failed download and does not keep a file that only looks complete.
 
+use std::io;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
+use axum::body::Body;
 use axum::extract::Query;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{MethodRouter, get};
+use bytes::Bytes;
+use http_body::Frame;
 use klamm_core::client::consumer::ConsumerRecord;
+use tokio::sync::mpsc;
 
 use super::fields::Fields;
-use super::reading::{self, Search};
+use super::reading::{Reading, Search};
+use super::sessions::Session;
+use super::standing::Standing;
 use super::{Console, Visit, visit};
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use crate::record_json::record_as_json;
+use crate::render::joined;
 use crate::when::show_time;
 
-/// So many records are saved at once.
-const SAVED_MAX: usize = 10_000;
+/// Records that are read, sorted and sent together.
+const PART_MAX: usize = 20_000;
 
-/// What a file is called, and what is in it.
-struct File {
-    name: String,
-    kind: &'static str,
-    text: String,
+/// An export whose first part has been read, so that most errors can still become an error response.
+struct Export {
+    reading: Reading,
+    is_csv: bool,
+    first: String,
+}
+
+/// The parts of a file, from the thread that reads them.
+struct Parts(mpsc::Receiver<io::Result<Bytes>>);
+
+impl http_body::Body for Parts {
+    type Data = Bytes;
+    type Error = io::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<io::Result<Frame<Bytes>>>> {
+        self.0.poll_recv(cx).map(|part| part.map(|part| part.map(Frame::data)))
+    }
 }
 
 pub(super) fn route(console: &Arc<Console>) -> MethodRouter {
     let console = console.clone();
-    get(move |headers: HeaderMap, Query(given): Query<Vec<(String, String)>>| {
-        let console = console.clone();
-        async move {
-            let Some(session) = console.sessions.of(&headers) else {
-                return Redirect::to("/login").into_response();
+    get(move |headers: HeaderMap, Query(given): Query<Vec<(String, String)>>| async move {
+        let session = match console.session(&headers).await {
+            Ok(Some(session)) => session,
+            Ok(None) => return Redirect::to("/login").into_response(),
+            Err(response) => return response,
+        };
+        match visit(console.clone(), session.clone(), Fields(given), begin).await {
+            Ok(export) => respond(console, session, export),
+            Err(failure) => (StatusCode::BAD_GATEWAY, format!("{failure}\n")).into_response(),
+        }
+    })
+}
+
+fn begin(visit: &mut Visit<'_>) -> Result<Export, Failure> {
+    let mut search = Search::of(visit.fields, PART_MAX)?;
+    // The count of the page does not limit the export.
+    search.count = PART_MAX;
+    let permits = visit.console.exports.clone();
+    let mut reading = Reading::begin(visit, search, &permits)?;
+    if !reading.unavailable.is_empty() {
+        let why = format!("no leader responds for partition {}", joined(&reading.unavailable));
+        let failure = Failure::new(Exit::Unreachable, "cannot export the topic completely", why);
+        return Err(failure.next("try again, or export the other partitions one by one"));
+    }
+    let is_csv = visit.fields.text("as") == "csv";
+    let head = if is_csv { "topic,partition,offset,time,key,value\r\n" } else { "" };
+    let first = head.to_owned() + &part(&mut reading, is_csv)?;
+    Ok(Export { reading, is_csv, first })
+}
+
+fn respond(console: Arc<Console>, session: Arc<Session>, export: Export) -> Response {
+    let Export { mut reading, is_csv, first } = export;
+    let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "._-".contains(*letter);
+    let topic: String = reading.search().topic.chars().filter(is_plain).collect();
+    let (extension, kind) =
+        if is_csv { ("csv", "text/csv; charset=utf-8") } else { ("jsonl", "application/x-ndjson") };
+    let headers = [
+        (CONTENT_TYPE, kind.to_owned()),
+        (CONTENT_DISPOSITION, format!("attachment; filename=\"{topic}.{extension}\"")),
+    ];
+    if reading.rest.is_empty() {
+        return (headers, first).into_response();
+    }
+    let (parts, received) = mpsc::channel(1);
+    tokio::task::spawn_blocking(move || {
+        let mut next = Ok(first);
+        while let Ok(text) = next {
+            if parts.blocking_send(Ok(text.into())).is_err() || reading.rest.is_empty() {
+                return;
+            }
+            next = match tokio::runtime::Handle::current().block_on(session.login.standing(&console.view)) {
+                Standing::Valid => part(&mut reading, is_csv),
+                _ => Err(Failure::new(Exit::Failure, "the login has ended", "it is no longer valid")),
             };
-            answer(visit(console.clone(), session, Fields(given), save).await)
+            if let Err(error) = &next {
+                tracing::warn!(target: "klamm::console", user = %session.login.user, %topic, %error, "an export was aborted");
+            }
         }
-    })
+        let _ = parts.blocking_send(Err(io::ErrorKind::Interrupted.into()));
+    });
+    (headers, Body::new(Parts(received))).into_response()
 }
 
-fn answer(saved: Result<File, Failure>) -> Response {
-    match saved {
-        Ok(File { name, kind, text }) => {
-            let place = format!("attachment; filename=\"{name}\"");
-            ([(CONTENT_TYPE, kind.to_owned()), (CONTENT_DISPOSITION, place)], text).into_response()
-        }
-        Err(failure) => (StatusCode::BAD_GATEWAY, format!("{failure}\n")).into_response(),
-    }
+/// The lines of the next matches.
+fn part(reading: &mut Reading, is_csv: bool) -> Result<String, Failure> {
+    let (lines, _) = reading.next(&|record| {
+        let line = if is_csv { csv_line(record) } else { format!("{}\n", record_as_json(record)) };
+        let bytes = line.len();
+        (line, bytes)
+    })?;
+    Ok(lines.concat())
 }
 
-fn save(visit: &mut Visit<'_>) -> Result<File, Failure> {
-    let mut given = visit.fields.clone();
-    // What stands on the page is less than what is worth saving.
-    given.0.retain(|(name, _)| name != "count");
-    given.0.push(("count".into(), SAVED_MAX.to_string()));
-    let search = Search::of(&given, SAVED_MAX)?;
-    let found = reading::find(visit, &search)?;
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
-    let topic: String = search.topic.chars().filter(|letter| is_plain(*letter)).collect();
-    Ok(match visit.fields.text("as") {
-        "csv" => File {
-            name: format!("{topic}.csv"),
-            kind: "text/csv; charset=utf-8",
-            text: table(&found.records),
-        },
-        _ => {
-            File { name: format!("{topic}.jsonl"), kind: "application/x-ndjson", text: lines(&found.records) }
-        }
-    })
-}
-
-fn lines(records: &[ConsumerRecord]) -> String {
-    records.iter().map(|record| format!("{}\n", record_as_json(record))).collect()
-}
-
-fn table(records: &[ConsumerRecord]) -> String {
-    let mut text = String::from("topic,partition,offset,time,key,value\r\n");
-    for record in records {
-        let content = |bytes: Option<&[u8]>| cell(&bytes.map(String::from_utf8_lossy).unwrap_or_default());
-        text.push_str(&format!(
-            "{},{},{},{},{},{}\r\n",
-            cell(&record.partition.topic),
-            record.partition.partition,
-            record.offset,
-            show_time(record.timestamp_ms.max(0)),
-            content(record.key.as_deref()),
-            content(record.value.as_deref()),
-        ));
-    }
-    text
+fn csv_line(record: &ConsumerRecord) -> String {
+    let content = |bytes: Option<&[u8]>| cell(&bytes.map(String::from_utf8_lossy).unwrap_or_default());
+    format!(
+        "{},{},{},{},{},{}\r\n",
+        cell(&record.partition.topic),
+        record.partition.partition,
+        record.offset,
+        show_time(record.timestamp_ms.max(0)),
+        content(record.key.as_deref()),
+        content(record.value.as_deref()),
+    )
 }
 
 /// A cell in quotation marks. One that a spreadsheet would take for a formula begins with an apostrophe, which makes it text.

@@ -79,11 +79,16 @@ impl PostForm {
     }
 
     /// A box to tick.
-    pub(super) fn tick(mut self, label: &str, name: &str) -> Self {
-        let label = escaped(label);
+    pub(super) fn tick(self, label: &str, name: &str) -> Self {
+        self.ticked(label, name, false)
+    }
+
+    /// The same, ticked or not.
+    pub(super) fn ticked(mut self, label: &str, name: &str, is_ticked: bool) -> Self {
+        let (label, checked) = (escaped(label), if is_ticked { " checked" } else { "" });
         let _ = write!(
             self.html,
-            "<label class=\"tick\"><input type=\"checkbox\" name=\"{name}\" value=\"1\">{label}</label>"
+            "<label class=\"tick\"><input type=\"checkbox\" name=\"{name}\" value=\"1\"{checked}>{label}</label>"
         );
         self
     }

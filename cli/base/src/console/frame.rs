@@ -53,7 +53,7 @@ impl Frame<'_> {
         let _ = write!(
             menu,
             "</ul><form method=\"post\" action=\"/logout\"><span>{}</span><button>Log out</button></form></nav>",
-            escaped(&self.session.user)
+            escaped(&self.session.login.user)
         );
         let mut notices = String::new();
         if let Some(Notice { is_good, sentence }) = self.session.notice() {

@@ -13,7 +13,7 @@ use super::sessions::lock;
 use super::{Done, Visit, forms, shown};
 use crate::connection::{split, split_named};
 use crate::exit::{Exit, Failure};
-use crate::groups::{GroupLag, Place, Plan, ResetTo, lag, plan, select_partitions};
+use crate::groups::{GroupLag, Place, Plan, ResetTo, plan, select_partitions, topic_lag};
 use crate::render::counted;
 use crate::when::parse_time;
 
@@ -57,7 +57,7 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     for group in found.iter().take(LISTED_MAX) {
         // Who waits for one broker does not wait for it again with each group.
         let known =
-            (!visit.admin.is_kept_waiting()).then(|| lag(visit.admin, &group.group_id).ok()).flatten();
+            (!visit.admin.is_kept_waiting()).then(|| topic_lag(visit.admin, &group.group_id).ok()).flatten();
         let waiting = known.as_ref().map(total);
         rows.push(vec![
             Cell::Html(shown::link(&format!("/group?id={}", encoded(&group.group_id)), &group.group_id)),
@@ -74,6 +74,13 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     Ok(page)
 }
 
+fn committed(offset: Option<i64>) -> Cell {
+    match offset.filter(|offset| *offset >= 0) {
+        Some(offset) => Cell::Number(offset.unsigned_abs()),
+        None => Cell::Html("<span class=\"quiet none\">no committed offset</span>".to_owned()),
+    }
+}
+
 /// Records that a group has still to read.
 fn total(group: &GroupLag) -> i64 {
     group.partitions.iter().filter_map(crate::groups::PartitionLag::lag).sum()
@@ -81,7 +88,7 @@ fn total(group: &GroupLag) -> i64 {
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let id: Str = visit.fields.needed("id")?.into();
-    let group = lag(visit.admin, &id)?;
+    let group = topic_lag(visit.admin, &id)?;
     let waiting = total(&group);
     let members = &group.description.members;
     let title = format!("Group {}", shown::visible(&id));
@@ -107,7 +114,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         vec![
             Cell::Html(shown::link(&format!("/topic?name={}", encoded(topic)), topic)),
             Cell::Number(partition.partition.partition.unsigned_abs().into()),
-            shown::number(partition.committed),
+            committed(partition.committed),
             shown::number(partition.end),
             shown::number(partition.lag()),
             Cell::Html(member),
@@ -178,7 +185,7 @@ fn planned(visit: &mut Visit<'_>, fields: &Fields) -> Result<(Str, Place, Plan),
     };
     let place = Place::of(visit.admin, &id)?;
     let selected: BTreeSet<TopicPartition> = match fields.text("of") {
-        "" => place.offsets.keys().cloned().collect(),
+        "" => place.default_selection(visit.admin, &to)?,
         chosen => select_partitions(visit.admin, &[chosen.to_owned()])?,
     };
     if selected.is_empty() {
@@ -198,14 +205,14 @@ pub(super) fn preview(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let rows = offsets.iter().map(|(name, offset)| {
         let now = place.offsets.get(name).copied();
         let change = match now.map(|now| offset - now) {
-            None => String::new(),
+            None => "sets the first committed offset".to_owned(),
             Some(0) => "stays".to_owned(),
             Some(skipped @ 1..) => format!("skips {}", counted(skipped.unsigned_abs(), "offset")),
             Some(again) => format!("reads {} again", counted(again.unsigned_abs(), "offset")),
         };
         vec![
             Cell::Html(shown::name(&name.to_string())),
-            shown::number(now),
+            committed(now),
             shown::number(Some(*offset)),
             Cell::Text(change),
         ]

@@ -1,7 +1,7 @@
 //! The console: the cluster in a browser.
 //!
 //! It is a client like the commands. It asks brokers by Kafka's protocol with the login of its visitor, so access rules decide what
-//! anybody sees and does. Only the time line, and who may log in where brokers ask nobody, come from the node beside it.
+//! anybody sees and does. The timeline comes from the node beside it, and is filtered by the same ACLs ([`rights`]).
 //!
 //! ```text
 //!  request ──▶ session (cookie) ──▶ page or change, on a thread that may wait ──▶ AdminSession ──▶ brokers
@@ -21,9 +21,14 @@ mod groups;
 mod overview;
 mod reading;
 mod records;
+mod rights;
+mod routes;
+mod scan;
+mod selection;
 mod sending;
 mod sessions;
 mod shown;
+mod standing;
 mod timeline;
 mod topic;
 mod topics;
@@ -39,21 +44,30 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
-use klamm_net::pages::{NodeView, Pages, Router, Visitor};
+use klamm_net::pages::{NodeView, Pages, Router, Site, Visitor};
 use klamm_reports::html::Page;
+use tokio::sync::Semaphore;
 
 use crate::connection::AdminSession;
 use crate::exit::{Exit, Failure};
 pub use frame::style;
+pub use routes::paths;
 pub use sessions::is_own;
 
 use fields::Fields;
 use frame::{Frame, Place};
 use sessions::{Notice, Session, Sessions};
+use standing::Standing;
 use timeline::Changes;
 
 /// A form may be so large: a record with its key and headers.
 const FORM_BYTES_MAX: usize = 4 << 20;
+/// Password checks that run at the same time.
+const LOGINS_MAX: usize = 4;
+/// Searches that run at the same time. Each holds some tens of megabytes.
+const SEARCHES_MAX: usize = 4;
+/// Exports that run at the same time.
+const EXPORTS_MAX: usize = 2;
 /// What a page may load and do: nothing that is not served here.
 const POLICY: &str = "default-src 'none'; style-src 'self'; style-src-attr 'unsafe-inline'; script-src 'self'; \
                       connect-src 'self'; img-src 'self' data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
@@ -65,6 +79,26 @@ struct Console {
     changes: Changes,
     /// `klamm.console.read.only`.
     is_read_only: bool,
+    logins: Arc<Semaphore>,
+    searches: Arc<Semaphore>,
+    exports: Arc<Semaphore>,
+}
+
+impl Console {
+    /// The session of a request, if it has one that is still valid; `Err` if that cannot be checked.
+    async fn session(&self, headers: &HeaderMap) -> Result<Option<Arc<Session>>, Response> {
+        let Some(session) = self.sessions.of(headers) else { return Ok(None) };
+        match session.login.standing(&self.view).await {
+            Standing::Valid => Ok(Some(session)),
+            Standing::Unknown => Err(entry::no_response()),
+            Standing::Revoked | Standing::NotAdministrator => {
+                let user = &session.login.user;
+                tracing::info!(target: "klamm::console", %user, "console session ended: the user's password or permissions changed");
+                self.sessions.end(headers);
+                Ok(None)
+            }
+        }
+    }
 }
 
 /// Somebody who looks at a page, or changes something.
@@ -89,45 +123,14 @@ type Change = fn(&mut Visit<'_>) -> Result<Done, Failure>;
 pub fn pages(is_read_only: bool) -> Pages {
     Pages::new(move |view| {
         let (sessions, changes) = (Sessions::default(), Changes::default());
-        router(&Arc::new(Console { view, sessions, changes, is_read_only }))
+        let [logins, searches, exports] =
+            [LOGINS_MAX, SEARCHES_MAX, EXPORTS_MAX].map(|max| Arc::new(Semaphore::new(max)));
+        router(&Arc::new(Console { view, sessions, changes, is_read_only, logins, searches, exports }))
     })
 }
 
 fn router(console: &Arc<Console>) -> Router {
-    let page = |place: Place, live: bool, show: Show| -> MethodRouter { page(console, place, live, show) };
-    let change = |change: Change| -> MethodRouter { self::change(console, change) };
-    Router::new()
-        .route("/", page(Place::Overview, true, overview::show))
-        .route("/topics", page(Place::Topics, false, topics::show))
-        .route("/topics/create", change(topics::create))
-        .route("/topic", page(Place::Topics, false, topic::show))
-        .route("/topic/settings", change(topic::set))
-        .route("/topic/partitions", change(topic::add_partitions))
-        .route("/topic/empty", change(topic::empty))
-        .route("/topic/delete", change(topic::delete))
-        .route("/records", page(Place::Topics, false, records::show))
-        .route("/records/send", change(sending::send))
-        .route("/records/export", export::route(console))
-        .route("/groups", page(Place::Groups, true, groups::list))
-        .route("/group", page(Place::Groups, true, groups::show))
-        .route("/group/move", page(Place::Groups, false, groups::preview))
-        .route("/group/moved", change(groups::apply))
-        .route("/group/delete", change(groups::delete))
-        .route("/transactions", page(Place::Transactions, false, transactions::show))
-        .route("/transactions/abort", change(transactions::abort))
-        .route("/access", page(Place::Access, false, access::show))
-        .route("/access/rule", change(access::add_rule))
-        .route("/access/unrule", change(access::remove_rule))
-        .route("/access/user", change(access::set_user))
-        .route("/access/quota", change(access::set_quota))
-        .route("/disks", page(Place::Disks, false, disks::show))
-        .route("/timeline", page(Place::Timeline, true, timeline::show))
-        .merge(entry::router(console))
-        .route("/console.css", get(async || asset("text/css; charset=utf-8", style())))
-        .route(
-            "/console.js",
-            get(async || asset("text/javascript; charset=utf-8", include_str!("console.js").into())),
-        )
+    routes::router(console)
         .fallback(async || (StatusCode::NOT_FOUND, "there is no such page; the console begins at /\n"))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn(guard))
@@ -154,11 +157,16 @@ fn page(console: &Arc<Console>, place: Place, live: bool, show: Show) -> MethodR
     get(
         move |headers: HeaderMap,
               Extension(visitor): Extension<Visitor>,
+              Extension(site): Extension<Site>,
               Query(given): Query<Vec<(String, String)>>| {
             let console = console.clone();
             async move {
-                let Some(session) = console.sessions.of(&headers) else {
-                    return entry::begin(&console, visitor).await;
+                let session = match console.session(&headers).await {
+                    Ok(Some(session)) => session,
+                    Ok(None) => {
+                        return entry::begin(&console, &entry::Caller { headers, visitor, site }).await;
+                    }
+                    Err(response) => return response,
                 };
                 let fields = Fields(given);
                 let shown = visit(console.clone(), session.clone(), fields, show).await;
@@ -182,38 +190,53 @@ fn page(console: &Arc<Console>, place: Place, live: bool, show: Show) -> MethodR
 /// A change by whoever has logged in, who has seen the form that it comes from.
 fn change(console: &Arc<Console>, change: Change) -> MethodRouter {
     let console = console.clone();
-    post(move |headers: HeaderMap, Form(given): Form<Vec<(String, String)>>| {
-        let console = console.clone();
-        async move {
-            let Some(session) = console.sessions.of(&headers) else {
-                return Redirect::to("/login").into_response();
-            };
-            let fields = Fields(given);
-            if !is_own(&headers) || fields.text("token") != session.token {
-                let why = "the form does not come from this session: load the page again\n";
-                return (StatusCode::FORBIDDEN, why).into_response();
-            }
-            if console.is_read_only {
-                let why = "nothing is changed here: klamm.console.read.only is true\n";
-                return (StatusCode::FORBIDDEN, why).into_response();
-            }
-            let from = fields.text("from").to_owned();
-            let next = match visit(console.clone(), session.clone(), fields, change).await {
-                Ok(Done { sentence, next }) => {
-                    console.changes.note(&session.user, &sentence);
-                    session.tell(Notice { is_good: true, sentence });
-                    next
+    post(
+        move |headers: HeaderMap,
+              Extension(site): Extension<Site>,
+              Form(given): Form<Vec<(String, String)>>| {
+            let console = console.clone();
+            async move {
+                let session = match console.session(&headers).await {
+                    Ok(Some(session)) => session,
+                    Ok(None) => return Redirect::to("/login").into_response(),
+                    Err(response) => return response,
+                };
+                if !sessions::is_from(&site, &headers) {
+                    return entry::foreign_origin();
                 }
-                Err(failure) => {
-                    session.tell(Notice { is_good: false, sentence: failure.to_string() });
-                    from
+                let fields = Fields(given);
+                if fields.text("token") != session.token {
+                    let why = "the form does not come from this session: load the page again\n";
+                    return (StatusCode::FORBIDDEN, why).into_response();
                 }
-            };
-            // Only to a page of this console, whatever the form says.
-            let is_here = next.starts_with('/') && !next.starts_with("//") && !next.starts_with("/\\");
-            Redirect::to(if is_here { &next } else { "/" }).into_response()
-        }
-    })
+                if console.is_read_only {
+                    let why = "nothing is changed here: klamm.console.read.only is true\n";
+                    return (StatusCode::FORBIDDEN, why).into_response();
+                }
+                let from = fields.text("from").to_owned();
+                let subjects = timeline::subjects(&fields);
+                let next = match visit(console.clone(), session.clone(), fields, change).await {
+                    Ok(Done { sentence, next }) => {
+                        console.changes.note(&session.login.user, &sentence, subjects);
+                        session.tell(Notice { is_good: true, sentence });
+                        next
+                    }
+                    Err(failure) => {
+                        session.tell(Notice { is_good: false, sentence: failure.to_string() });
+                        from
+                    }
+                };
+                Redirect::to(if is_local_path(&next) { &next } else { "/" }).into_response()
+            }
+        },
+    )
+}
+
+/// Whether a redirect stays on this site. Browsers drop tabs and line breaks from a URL, and read a backslash as a slash.
+fn is_local_path(target: &str) -> bool {
+    target.starts_with('/')
+        && !target.starts_with("//")
+        && target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
 }
 
 /// Runs what may wait for brokers on a thread of its own.

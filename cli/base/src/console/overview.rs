@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use klamm_core::client::admin::{ClusterDescription, FeatureDescription, LogDir, QuorumDescription};
+use klamm_core::security::acl::Operation;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::{ErrorCode, Str};
 
+use super::rights::Right;
 use super::{Visit, shown, timeline};
 use crate::connection::split;
 use crate::exit::Failure;
-use crate::health::{Ills, Load, Member, members, sum};
+use crate::health::{Ills, Load, Member, members, quorum_warnings, sum};
 use crate::render::human_bytes;
 
 /// So many of the last moments are shown here.
@@ -28,6 +30,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let has_controller = !matches!(told, Ok(None));
     let quorum = told.ok().flatten();
     let mut troubles = troubles(&ills, away, &directories);
+    troubles.extend(quorum.iter().flat_map(quorum_warnings));
     if !has_controller {
         let what = "No controller is active: nothing can be changed, and this is what the broker knew last. A majority of the voters has to \
                     run and reach one another.";
@@ -48,6 +51,9 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     }
     facts.push(("Cluster id".to_owned(), cluster.cluster_id.to_string()));
     page.facts(&facts);
+    if !visit.may(Right::on_cluster(Operation::Describe)) {
+        page.paragraph("This page covers only the topics that you may describe. Disks and the quorum require Describe on the cluster.");
+    }
     page.section("Nodes");
     nodes(&mut page, &cluster, quorum.as_ref(), &loads, &directories);
     page.section("What has happened last");

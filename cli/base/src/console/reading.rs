@@ -1,25 +1,27 @@
 //! Reading records of a topic as somebody wants to see them.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use klamm_core::client::admin::DescribedTopic;
-use klamm_core::client::consumer::{
-    Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, OffsetReset, StartAt,
-};
+use klamm_core::client::consumer::ConsumerRecord;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_wire::Str;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Visit;
 use super::fields::Fields;
-use crate::connection::{AdminSession, ClusterOptions, entropy, runtime, spawn, split_named};
+use super::scan::{Ranges, Scanner};
+use super::selection::{Selected, Wanted};
+use crate::connection::{AdminSession, split_named};
 use crate::exit::{Exit, Failure};
 use crate::when::parse_time;
 
-/// How long one poll waits.
-const POLL_MS: u32 = 100;
-/// A search ends after so long, wherever it is.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// What a page, or one part of an export, holds at most.
+const BYTES_MAX: usize = 8 << 20;
+/// How long a search waits for others to finish.
+const QUEUE: Duration = Duration::from_secs(10);
 
 /// What is looked for.
 pub(super) struct Search {
@@ -31,6 +33,8 @@ pub(super) struct Search {
     value: String,
     header: String,
     pub(super) count: usize,
+    /// Where an earlier page stopped, by partition: the next offset, or the end of the rest for the newest records.
+    resume: Option<BTreeMap<i32, Offset>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,16 +44,6 @@ enum Begin {
     Oldest,
     Offset(Offset),
     Time(i64),
-}
-
-/// What was found.
-pub(super) struct Found {
-    /// Ordered by time, the newest first.
-    pub(super) records: Vec<ConsumerRecord>,
-    /// How many records were looked at.
-    pub(super) seen: usize,
-    /// The search ended before the end of the topic.
-    pub(super) is_cut: bool,
 }
 
 impl Search {
@@ -73,10 +67,30 @@ impl Search {
             value: lower("value"),
             header: lower("header"),
             count: fields.number("count")?.unwrap_or(50).clamp(1, count_max),
+            resume: fields.is_set("resume").then(|| parse_resume(fields.text("resume"))).transpose()?,
         })
     }
 
-    fn has_filter(&self) -> bool {
+    /// The search for the record at one offset.
+    pub(super) fn at(topic: &str, partition: i32, offset: Offset) -> Self {
+        let [key, value, header] = Default::default();
+        let (topic, begin) = (topic.into(), Begin::Offset(offset));
+        Self { topic, partition: Some(partition), begin, key, value, header, count: 1, resume: None }
+    }
+
+    pub(super) fn is_newest_first(&self) -> bool {
+        self.begin == Begin::Newest
+    }
+
+    /// The value of the field `resume` that continues with `rest`.
+    pub(super) fn resume(&self, rest: &Ranges) -> String {
+        let place = |(partition, (from, to)): (&i32, &(Offset, Offset))| {
+            format!("{partition}.{}", if self.is_newest_first() { to } else { from })
+        };
+        rest.iter().map(place).collect::<Vec<_>>().join("_")
+    }
+
+    pub(super) fn has_filter(&self) -> bool {
         !(self.key.is_empty() && self.value.is_empty() && self.header.is_empty())
     }
 
@@ -116,104 +130,139 @@ pub(super) fn bounds(admin: &mut AdminSession, names: &[TopicPartition]) -> Resu
     Ok(names.iter().filter_map(both).collect())
 }
 
-/// Looks for records, for as long as a visitor waits.
-pub(super) fn find(visit: &mut Visit<'_>, search: &Search) -> Result<Found, Failure> {
-    let described = visit.admin.describe_topics(Some(vec![search.topic.clone()]))?;
-    let (topics, failure) = split_named("read", "topic", described);
-    failure.map_or(Ok(()), Err)?;
-    let mut names: Vec<TopicPartition> = topics.iter().flat_map(|(name, topic)| led(name, topic)).collect();
-    names.retain(|name| search.partition.is_none_or(|wanted| wanted == name.partition));
-    if names.is_empty() {
-        let why = "there is no such partition, or nobody leads it";
-        return Err(Failure::new(Exit::Failure, format!("cannot read topic {}", search.topic), why));
-    }
-    // Whoever searches the newest records looks at more of them than it wants to see.
-    let back = if search.has_filter() { 100 * search.count } else { search.count };
-    let back = i64::try_from(back).unwrap_or(i64::MAX);
-    let mut places = Vec::new();
-    let mut left: i64 = 0;
-    for (name, (start, end)) in bounds(visit.admin, &names)? {
-        let from = match search.begin {
-            Begin::Newest => StartAt::Offset((end - back).max(start)),
-            Begin::Oldest => StartAt::Earliest,
-            Begin::Offset(offset) => StartAt::Offset(offset.clamp(start, end)),
-            Begin::Time(ms) => StartAt::Timestamp(ms),
-        };
-        if start < end {
-            left += end - start;
-            places.push((name, from, end));
-        }
-    }
-    if left == 0 {
-        return Ok(Found { records: Vec::new(), seen: 0, is_cut: false });
-    }
-    read(&visit.session.options, search, places)
+fn parse_resume(text: &str) -> Result<BTreeMap<i32, Offset>, Failure> {
+    let place = |place: &str| {
+        let (partition, offset) = place.split_once('.')?;
+        Some((partition.parse().ok()?, offset.parse().ok()?))
+    };
+    let wrong = || {
+        Failure::new(Exit::Usage, "cannot continue the search", "the link is damaged").next("search again")
+    };
+    text.split('_').map(place).collect::<Option<_>>().ok_or_else(wrong)
 }
 
-fn read(
-    options: &ClusterOptions,
-    search: &Search,
-    places: Vec<(TopicPartition, StartAt, Offset)>,
-) -> Result<Found, Failure> {
-    let config = ConsumerConfig {
-        cluster: options.config("klamm-console")?,
-        auto_offset_reset: OffsetReset::Latest,
-        ..ConsumerConfig::default()
-    };
-    let runtime = runtime(options)?;
-    let mut client = spawn(&runtime, Consumer::new(config, entropy()));
-    let mut open: BTreeMap<TopicPartition, Offset> =
-        places.iter().map(|(name, _, end)| (name.clone(), *end)).collect();
-    let assigned = places.into_iter().map(|(name, from, _)| (name, from)).collect();
-    let (mut records, mut seen) = (Vec::new(), 0);
-    let began = Instant::now();
-    runtime.block_on(async {
-        client.command(ConsumerCommand::Assign(assigned)).await;
-        let mut silent = 0;
-        while !open.is_empty() && began.elapsed() < PATIENCE && silent < 10 {
-            client.command(ConsumerCommand::Poll { max_records: 500, timeout_ms: POLL_MS }).await;
-            let polled = loop {
-                match client.outcome().await {
-                    Some(ConsumerOutcome::Polled(polled)) => break polled,
-                    Some(ConsumerOutcome::Error(error)) => {
-                        return Err(Failure::new(
-                            Exit::Failure,
-                            "cannot read the records",
-                            format!("{error:?}"),
-                        ));
-                    }
-                    Some(_) => {}
-                    None => return Ok(()),
-                }
-            };
-            // Markers of transactions may be the last in a log: nothing more comes there.
-            silent = if polled.is_empty() && seen > 0 {
-                silent + 5
-            } else {
-                silent + usize::from(polled.is_empty())
-            };
-            for record in polled {
-                let Some(end) = open.get(&record.partition) else { continue };
-                if record.offset + 1 >= *end {
-                    open.remove(&record.partition);
-                }
-                seen += 1;
-                if search.selects(&record) {
-                    records.push(record);
-                }
-            }
-            let is_enough = records.len() >= search.count && search.begin != Begin::Newest;
-            if is_enough {
-                break;
-            }
+/// A search in progress.
+pub(super) struct Reading {
+    search: Search,
+    scanner: Scanner,
+    /// What has not been returned yet. Records that are appended meanwhile are not part of it.
+    pub(super) rest: Ranges,
+    /// Partitions that are left out because their leader does not respond.
+    pub(super) unavailable: Vec<i32>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Reading {
+    /// Looks up the offsets to search. `permits` bounds how many searches hold memory at the same time.
+    pub(super) fn begin(
+        visit: &mut Visit<'_>,
+        search: Search,
+        permits: &Arc<Semaphore>,
+    ) -> Result<Self, Failure> {
+        let failed =
+            |why: &str| Failure::new(Exit::Failure, format!("cannot read topic {}", search.topic), why);
+        let described = visit.admin.describe_topics(Some(vec![search.topic.clone()]))?;
+        let (topics, failure) = split_named("read", "topic", described);
+        failure.map_or(Ok(()), Err)?;
+        let is_wanted = |partition: &i32| {
+            search.partition.is_none_or(|wanted| wanted == *partition)
+                && search.resume.as_ref().is_none_or(|resume| resume.contains_key(partition))
+        };
+        let mut names: Vec<TopicPartition> =
+            topics.iter().flat_map(|(name, topic)| led(name, topic)).collect();
+        names.retain(|name| is_wanted(&name.partition));
+        if names.is_empty() {
+            return Err(failed("there is no such partition, or it has no leader"));
         }
-        Ok(())
-    })?;
-    let is_cut = !open.is_empty() && began.elapsed() >= PATIENCE || records.len() > search.count;
-    records.sort_by_key(|record| (record.timestamp_ms, record.partition.partition, record.offset));
-    if search.begin == Begin::Newest {
-        records.reverse();
+        let mut rest = ranges(visit.admin, &search, &names)?;
+        let all = topics.values().flat_map(|topic| topic.partitions.keys().copied());
+        let unavailable =
+            all.filter(|partition| is_wanted(partition) && !rest.contains_key(partition)).collect();
+        rest.retain(|_, (from, to)| from < to);
+        let permit = async { tokio::time::timeout(QUEUE, permits.clone().acquire_owned()).await };
+        let Ok(Ok(_permit)) = tokio::runtime::Handle::current().block_on(permit) else {
+            return Err(
+                failed("too many searches or exports are running").next("try again when they have finished")
+            );
+        };
+        let scanner = Scanner::open(&visit.session.login.options, &search.topic, rest.len())?;
+        Ok(Self { search, scanner, rest, unavailable, _permit })
     }
-    records.truncate(search.count);
-    Ok(Found { records, seen, is_cut })
+
+    pub(super) fn search(&self) -> &Search {
+        &self.search
+    }
+
+    /// What `keep` makes of the next matches, and how many records were read for them. `keep` also returns a size in bytes.
+    pub(super) fn next<T>(
+        &mut self,
+        keep: &dyn Fn(&ConsumerRecord) -> (T, usize),
+    ) -> Result<(Vec<T>, usize), Failure> {
+        let Self { search, scanner, .. } = self;
+        let keep = |record: &ConsumerRecord| search.selects(record).then(|| keep(record));
+        let wanted = Wanted {
+            is_newest_first: search.is_newest_first(),
+            count_max: search.count,
+            bytes_max: BYTES_MAX,
+            keep: &keep,
+        };
+        let Selected { items, seen, rest } =
+            wanted.select(&self.rest, &mut |ranges, deadline, take| scanner.scan(ranges, deadline, take))?;
+        if !rest.is_empty() && rest == self.rest {
+            let what = format!("cannot read topic {}", search.topic);
+            return Err(Failure::new(
+                Exit::Unreachable,
+                what,
+                "the partition leaders did not respond in time",
+            ));
+        }
+        self.rest = rest;
+        Ok((items, seen))
+    }
+}
+
+/// The offsets that a search covers in those partitions whose leaders respond.
+fn ranges(admin: &mut AdminSession, search: &Search, names: &[TopicPartition]) -> Result<Ranges, Failure> {
+    let by_time = match search.begin {
+        Begin::Time(ms) => {
+            admin.list_offsets(names.iter().map(|name| (name.clone(), ms.max(0))).collect())?
+        }
+        _ => BTreeMap::new(),
+    };
+    let range = |(name, (start, end)): (TopicPartition, (Offset, Offset))| {
+        let within = |offset: Offset| offset.min(end).max(start);
+        let resume = search.resume.as_ref().and_then(|resume| resume.get(&name.partition));
+        let range = match (search.begin, resume) {
+            (Begin::Newest, Some(to)) => (start, within(*to)),
+            (_, Some(from)) => (within(*from), end),
+            (Begin::Newest | Begin::Oldest, None) => (start, end),
+            (Begin::Offset(offset), None) => (within(offset), end),
+            (Begin::Time(_), None) => match by_time.get(&name)?.ok()?.offset {
+                ..0 => (end, end),
+                offset => (within(offset), end),
+            },
+        };
+        Some((name.partition, range))
+    };
+    Ok(bounds(admin, names)?.into_iter().filter_map(range).collect())
+}
+
+/// The record at exactly this offset.
+pub(super) fn record_at(
+    visit: &mut Visit<'_>,
+    topic: &str,
+    partition: i32,
+    offset: Offset,
+) -> Result<ConsumerRecord, Failure> {
+    let permits = visit.console.searches.clone();
+    let mut reading = Reading::begin(visit, Search::at(topic, partition, offset), &permits)?;
+    let (records, _) = reading.next(&|record| (record.clone(), record.payload_bytes()))?;
+    records.into_iter().find(|record| record.offset == offset).ok_or_else(|| {
+        let what = format!("cannot read offset {offset} of {topic}-{partition}");
+        Failure::new(
+            Exit::Failure,
+            what,
+            "there is no such record; retention or compaction may have deleted it",
+        )
+    })
 }

@@ -1,16 +1,22 @@
 //! Records: found by place, time and content, and sent.
 
 use klamm_core::client::consumer::ConsumerRecord;
+use klamm_net::untrusted::truncated;
 use klamm_reports::html::{Cell, Page, escaped};
 
 use super::fields::{Fields, encoded};
-use super::reading::{self, Search};
+use super::reading::{Reading, Search};
 use super::{Visit, forms, sending, shown};
 use crate::exit::Failure;
-use crate::render::counted;
+use crate::render::{counted, joined};
 
 /// So many records stand on a page.
 const SHOWN_MAX: usize = 500;
+/// Headers that are shown of a record, and the bytes of each name and value. An export has all of them.
+const HEADERS_MAX: usize = 32;
+const HEADER_BYTES_MAX: usize = 512;
+/// Proxies reject longer URLs.
+const LINK_BYTES_MAX: usize = 7_000;
 
 const BEGINS: [(&str, &str); 4] = [
     ("newest", "the newest"),
@@ -21,32 +27,63 @@ const BEGINS: [(&str, &str); 4] = [
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let fields = visit.fields;
-    let search = Search::of(fields, SHOWN_MAX)?;
-    let found = reading::find(visit, &search)?;
-    let title = format!("Records of {}", shown::visible(&search.topic));
-    let mut page = Page::plain(&title, "");
-    search_form(&mut page, fields, &search);
-    let looked = match found.seen {
-        seen if seen == found.records.len() => counted(seen as u64, "record"),
-        seen => format!("{} of {} that were looked at", counted(found.records.len() as u64, "record"), seen),
-    };
-    let more = if found.is_cut { "; there are more" } else { "" };
-    page.raw(&format!("<p class=\"quiet\">{looked}{more}</p>"));
-    let rows = found.records.iter().map(row);
+    let permits = visit.console.searches.clone();
+    let mut reading = Reading::begin(visit, Search::of(fields, SHOWN_MAX)?, &permits)?;
+    let (rows, seen) = reading.next(&|record| {
+        let cells = row(record);
+        let bytes = cells.iter().map(|cell| if let Cell::Html(html) = cell { html.len() } else { 0 }).sum();
+        (cells, bytes)
+    })?;
+    let (search, query) = (reading.search(), query(fields));
+    let topic = search.topic.clone();
+    let mut page = Page::plain(&format!("Records of {}", shown::visible(&topic)), "");
+    search_form(&mut page, fields, search);
+    if !reading.unavailable.is_empty() {
+        let text =
+            format!("Not searched, because no leader responds: partition {}.", joined(&reading.unavailable));
+        page.raw(&forms::notice(false, &text));
+    }
+    let mut summary = counted(rows.len() as u64, "record");
+    if search.has_filter() {
+        summary.push_str(&format!(" of {seen} searched"));
+    }
+    let mut more = String::new();
+    if !reading.rest.is_empty() {
+        summary.push_str(if search.has_filter() {
+            "; there are more to search. "
+        } else {
+            "; there are more. "
+        });
+        let resume = search.resume(&reading.rest);
+        let words = if search.is_newest_first() {
+            "Continue with older records"
+        } else {
+            "Continue with newer records"
+        };
+        more = match resume.len() <= LINK_BYTES_MAX {
+            true => format!("<a rel=\"next\" href=\"/records?{query}&amp;resume={resume}\">{words}</a>"),
+            false => "To continue, choose one partition, or save all matching records.".to_owned(),
+        };
+    }
+    drop(reading);
+    page.raw(&format!("<p class=\"quiet\">{summary}{more}</p>"));
+    let is_long = rows.len() > 5;
     page.table(&["partition", "offset", "time (UTC)", "key", "value", "headers", ""], rows);
-    let query = query(fields);
+    if is_long && !more.is_empty() {
+        page.raw(&format!("<p>{more}</p>"));
+    }
     page.raw(&format!(
         "<p class=\"actions\"><a href=\"/records/export?as=jsonl&amp;{query}\" download>Save as JSON lines</a>\
          <a href=\"/records/export?as=csv&amp;{query}\" download>Save as a table (CSV)</a></p>"
     ));
     page.section("Send a record");
-    sending::form(visit, &mut page, &search, &found.records);
+    sending::form(visit, &mut page, &topic)?;
     Ok(page)
 }
 
 /// The search as an address has it.
 fn query(fields: &Fields) -> String {
-    let pairs = fields.0.iter().filter(|(name, _)| !matches!(&**name, "live" | "again"));
+    let pairs = fields.0.iter().filter(|(name, _)| !matches!(&**name, "live" | "again" | "resume"));
     let pairs: Vec<String> =
         pairs.map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
     escaped(&pairs.join("&"))
@@ -71,14 +108,19 @@ fn search_form(page: &mut Page, fields: &Fields, search: &Search) {
 }
 
 fn row(record: &ConsumerRecord) -> Vec<Cell> {
-    let headers: Vec<String> = record
+    let short = |text: &str| shown::name(&truncated(&text, HEADER_BYTES_MAX));
+    let mut headers: Vec<String> = record
         .headers
         .iter()
+        .take(HEADERS_MAX)
         .map(|(name, value)| {
             let value = value.as_deref().map(String::from_utf8_lossy).unwrap_or_default();
-            format!("<li>{}: {}</li>", shown::name(name), shown::name(&value))
+            format!("<li>{}: {}</li>", short(name), short(&value))
         })
         .collect();
+    if record.headers.len() > HEADERS_MAX {
+        headers.push(format!("<li>… {} more</li>", record.headers.len() - HEADERS_MAX));
+    }
     let headers = if headers.is_empty() {
         String::new()
     } else {

@@ -5,44 +5,93 @@ use klamm_core::client::consumer::ConsumerRecord;
 use klamm_core::client::producer::{
     Header, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_net::untrusted::is_hidden;
 use klamm_reports::html::Page;
 
-use super::fields::encoded;
-use super::reading::Search;
+use super::fields::{Fields, encoded};
+use super::reading::record_at;
 use super::{Done, Visit};
 use crate::connection::{entropy, runtime, spawn};
 use crate::exit::{Exit, Failure};
 
-/// The form; filled in with the record that is to be sent again.
-pub(super) fn form(visit: &Visit<'_>, page: &mut Page, search: &Search, records: &[ConsumerRecord]) {
-    let topic = &search.topic;
+/// A longer key or value is not offered for editing.
+const EDITED_BYTES_MAX: usize = 256 << 10;
+
+/// The text of a key or value, if it passes through a form field unchanged. Browsers replace zero bytes and rewrite line ends.
+fn editable(bytes: Option<&Bytes>, has_lines: bool) -> Option<&str> {
+    let text = std::str::from_utf8(bytes.map_or(&[][..], |bytes| bytes)).ok()?;
+    let is_kept = |character: char| !is_hidden(character) || has_lines && matches!(character, '\n' | '\t');
+    (text.len() <= EDITED_BYTES_MAX && text.chars().all(is_kept)).then_some(text)
+}
+
+/// The same for headers.
+fn editable_headers(headers: &[Header]) -> Option<String> {
+    let line = |(name, value): &Header| {
+        (!name.contains(is_hidden)).then_some(format!("{name}: {}", editable(value.as_ref(), false)?))
+    };
+    let text = headers.iter().map(line).collect::<Option<Vec<_>>>()?.join("\n");
+    (text.len() <= EDITED_BYTES_MAX && read_headers(&text).is_ok_and(|read| read == headers)).then_some(text)
+}
+
+/// The form. For "send again" it names the original record, and has fields for those parts of it that are text.
+pub(super) fn form(visit: &mut Visit<'_>, page: &mut Page, topic: &str) -> Result<(), Failure> {
     let Some(form) = visit.form("/records/send", &format!("/records?topic={}", encoded(topic))) else {
-        return;
+        return Ok(());
     };
-    let again = records.first().filter(|_| visit.fields.is_set("again"));
-    let text = |bytes: Option<&Bytes>| {
-        bytes.and_then(|it| std::str::from_utf8(it).ok()).unwrap_or_default().to_owned()
-    };
-    let is_text = |bytes: Option<&Bytes>| bytes.is_none_or(|bytes| std::str::from_utf8(bytes).is_ok());
-    if again.is_some_and(|record| !is_text(record.key.as_ref()) || !is_text(record.value.as_ref())) {
-        page.paragraph(
-            "The record to be sent again holds bytes that are no text, so it cannot be sent from here.",
-        );
-        return;
+    let mut form = form.hidden("topic", topic);
+    let (fields, mut partition) = (visit.fields, String::new());
+    let mut record = ProducerRecord { value: Some(Bytes::new()), ..ProducerRecord::default() };
+    if fields.is_set("again")
+        && let (Some(index), Some(offset)) = (fields.number("partition")?, fields.number::<i64>("at")?)
+    {
+        let ConsumerRecord { key, value, headers, .. } = record_at(visit, topic, index, offset)?;
+        record = ProducerRecord { key, value, headers, ..record };
+        partition = index.to_string();
+        form = form.hidden("source-partition", &partition).hidden("source-offset", &offset.to_string());
+        page.paragraph(&format!(
+            "Sends offset {offset} of partition {partition} again. Key, value and headers keep their original bytes unless you edit them."
+        ));
     }
-    let key = text(again.and_then(|record| record.key.as_ref()));
-    let value = text(again.and_then(|record| record.value.as_ref()));
-    let headers = again.map(|record| &*record.headers).unwrap_or_default().iter();
-    let headers: Vec<String> =
-        headers.map(|(name, value)| format!("{name}: {}", text(value.as_ref()))).collect();
-    let form = form
-        .hidden("topic", topic)
-        .text("Key; empty for none", "key", &key)
-        .text("Partition; empty to let the key decide", "partition", "")
-        .lines("Value", "value", &value)
-        .tick("no value: delete the key from a compacted topic", "tombstone")
-        .lines("Headers, one NAME: VALUE a line", "headers", &headers.join("\n"));
+    let mut fixed = Vec::new();
+    match editable(record.key.as_ref(), false) {
+        Some(key) => form = form.text("Key; empty for none", "key", key),
+        None => fixed.push("key"),
+    }
+    form = form.text("Partition; empty to let the key decide", "partition", &partition);
+    match editable(record.value.as_ref(), true) {
+        Some(value) => form = form.lines("Value", "value", value),
+        None => fixed.push("value"),
+    }
+    form =
+        form.ticked("no value: delete the key from a compacted topic", "tombstone", record.value.is_none());
+    match editable_headers(&record.headers) {
+        Some(headers) => form = form.lines("Headers, one NAME: VALUE a line", "headers", &headers),
+        None => fixed.push("headers"),
+    }
+    if !fixed.is_empty() {
+        page.paragraph(&format!("Not editable as text, and sent unchanged: {}.", fixed.join(", ")));
+    }
     page.raw(&form.button("Send"));
+    Ok(())
+}
+
+/// Applies the fields that differ from what the form was filled in with.
+fn edit(record: &mut ProducerRecord, fields: &Fields) -> Result<(), Failure> {
+    let edited = |name: &str, shown: Option<&str>| {
+        let (_, text) = fields.0.iter().find(|(field, _)| field == name)?;
+        // Browsers end lines with two characters, whatever was typed.
+        Some(text.replace("\r\n", "\n")).filter(|text| Some(text.as_str()) != shown)
+    };
+    if let Some(key) = edited("key", editable(record.key.as_ref(), false)) {
+        record.key = (!key.is_empty()).then(|| key.into());
+    }
+    let value =
+        edited("value", editable(record.value.as_ref(), true)).map(Bytes::from).or(record.value.take());
+    record.value = (!fields.is_set("tombstone")).then(|| value.unwrap_or_default());
+    if let Some(headers) = edited("headers", editable_headers(&record.headers).as_deref()) {
+        record.headers = read_headers(&headers)?;
+    }
+    Ok(())
 }
 
 fn read_headers(text: &str) -> Result<Vec<Header>, Failure> {
@@ -61,23 +110,26 @@ fn read_headers(text: &str) -> Result<Vec<Header>, Failure> {
 pub(super) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let fields = visit.fields;
     let topic = fields.needed("topic")?.to_owned();
-    let some = |text: &str| (!text.is_empty()).then(|| Bytes::from(text.to_owned()));
-    // Browsers end lines with two characters, whatever was typed.
-    let value = fields.raw("value").replace("\r\n", "\n");
-    let record = ProducerRecord {
+    let mut record = ProducerRecord {
         topic: topic.as_str().into(),
         partition: fields.number("partition")?,
-        key: some(fields.raw("key")),
-        value: (!fields.is_set("tombstone")).then(|| value.into()),
-        headers: read_headers(fields.raw("headers"))?,
         ..ProducerRecord::default()
     };
-    let options = &visit.session.options;
+    if let (Some(partition), Some(offset)) =
+        (fields.number("source-partition")?, fields.number("source-offset")?)
+    {
+        let ConsumerRecord { key, value, headers, .. } = record_at(visit, &topic, partition, offset)?;
+        record = ProducerRecord { key, value, headers, ..record };
+    }
+    edit(&mut record, fields)?;
+    let options = &visit.session.login.options;
     let mut cluster = options.config("klamm-console")?;
     cluster.request_timeout_ms = options.timeout_ms();
     let config = ProducerConfig {
         cluster,
         linger_ms: 0,
+        // The topic's max.message.bytes decides.
+        max_request_size: record.size_upper_bound() + 1_024,
         max_block_ms: options.timeout_ms(),
         delivery_timeout_ms: 2 * options.timeout_ms(),
         ..ProducerConfig::default()

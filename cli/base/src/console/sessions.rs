@@ -1,18 +1,21 @@
 //! Who has logged in. A session is a cookie in the browser and clients of the cluster here.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::HeaderMap;
 use axum::http::header::{COOKIE, HOST, ORIGIN};
+use klamm_net::pages::Site;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::groups::LagHistory;
-use crate::connection::{AdminSession, ClusterOptions};
+use super::standing::Login;
+use crate::connection::AdminSession;
 use crate::exit::Failure;
 
-/// So many people are logged in at a time; the one who was away for longest has to log in again.
+/// Sessions at a time. Beyond that, the user with the most sessions loses the least recently used one.
 const SESSIONS_MAX: usize = 32;
 /// A session ends when it was not used for so long, as when its page was closed.
 const IDLE_MAX: Duration = Duration::from_secs(30 * 60);
@@ -30,11 +33,9 @@ pub(super) struct Notice {
 
 /// Somebody who has logged in.
 pub(super) struct Session {
-    pub(super) user: String,
+    pub(super) login: Login,
     /// Stands in each form: a page of another site does not know it.
     pub(super) token: String,
-    /// How the cluster is reached with this login.
-    pub(super) options: ClusterOptions,
     pub(super) lags: Mutex<LagHistory>,
     clients: Mutex<Vec<AdminSession>>,
     notice: Mutex<Option<Notice>>,
@@ -60,7 +61,7 @@ impl Session {
         let kept = lock(&self.clients).pop();
         let mut admin = match kept {
             Some(admin) => admin,
-            None => AdminSession::quiet(&self.options, "klamm-console")?,
+            None => AdminSession::quiet(&self.login.options, "klamm-console")?,
         };
         let done = act(&mut admin);
         let mut clients = lock(&self.clients);
@@ -97,12 +98,11 @@ impl Sessions {
     }
 
     /// Lets somebody in. The cookie to be set.
-    pub(super) fn begin(&self, user: &str, options: ClusterOptions) -> String {
+    pub(super) fn begin(&self, login: Login, is_secure: bool) -> String {
         let now = Instant::now();
         let session = Session {
-            user: user.to_owned(),
+            login,
             token: secret(),
-            options,
             lags: Mutex::default(),
             clients: Mutex::default(),
             notice: Mutex::default(),
@@ -113,12 +113,14 @@ impl Sessions {
         let mut all = lock(&self.0);
         all.retain(|_, session| !session.is_over());
         if all.len() >= SESSIONS_MAX {
-            let longest =
-                all.iter().min_by_key(|(_, session)| *lock(&session.used)).map(|(key, _)| key.clone());
+            let held = |user: &str| all.values().filter(|session| session.login.user == user).count();
+            let order = |session: &Session| (Reverse(held(&session.login.user)), *lock(&session.used));
+            let longest = all.iter().min_by_key(|(_, session)| order(session)).map(|(key, _)| key.clone());
             longest.and_then(|key| all.remove(&key));
         }
         all.insert(key.clone(), Arc::new(session));
-        format!("{NAME}={key}; Path=/; HttpOnly; SameSite=Strict")
+        let secure = if is_secure { "; Secure" } else { "" };
+        format!("{NAME}={key}; Path=/; HttpOnly; SameSite=Strict{secure}")
     }
 
     /// Ends a session. The cookie to be set.
@@ -152,11 +154,38 @@ pub fn is_own(headers: &HeaderMap) -> bool {
     origin.split_once("://").is_some_and(|(_, at)| at.eq_ignore_ascii_case(host))
 }
 
+/// As [`is_own`], but a form may also come from `klamm.http.public.url`, whatever `Host` the proxy sends.
+pub(super) fn is_from(site: &Site, headers: &HeaderMap) -> bool {
+    let is_public =
+        |origin: &str| site.public_origins.iter().any(|public| public.eq_ignore_ascii_case(origin));
+    is_own(headers) || origin(headers).is_some_and(is_public)
+}
+
+/// Whether the browser uses HTTPS, to this listener or to a proxy.
+pub(super) fn is_secure(site: &Site, headers: &HeaderMap) -> bool {
+    let is_https = |origin: &str| origin.starts_with("https://");
+    site.is_tls
+        || origin(headers).map_or_else(|| site.public_origins.iter().any(|public| is_https(public)), is_https)
+}
+
+fn origin(headers: &HeaderMap) -> Option<&str> {
+    headers.get(ORIGIN)?.to_str().ok()
+}
+
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderValue;
 
+    use klamm_core::security::Principal;
+    use klamm_core::security::acl::{Asker, Host};
+
     use super::*;
+    use crate::connection::ClusterOptions;
+
+    fn login(user: &str) -> Login {
+        let asker = Asker { principal: Principal::user(user), host: Host::Any };
+        Login { user: user.to_owned(), options: ClusterOptions::of("h:1"), asker, credentials: Vec::new() }
+    }
 
     fn headers(pairs: &[(axum::http::HeaderName, &str)]) -> HeaderMap {
         pairs
@@ -173,9 +202,12 @@ mod tests {
     #[test]
     fn a_session_belongs_to_its_cookie() {
         let sessions = Sessions::default();
-        let set = sessions.begin("alice", ClusterOptions::of("127.0.0.1:9092"));
+        let set = sessions.begin(login("alice"), false);
         assert!(set.contains("HttpOnly") && set.contains("SameSite=Strict"), "{set}");
-        assert_eq!(sessions.of(&cookie(&set)).map(|session| session.user.clone()).as_deref(), Some("alice"));
+        assert_eq!(
+            sessions.of(&cookie(&set)).map(|session| session.login.user.clone()).as_deref(),
+            Some("alice")
+        );
         assert!(
             sessions.of(&cookie("klamm-session=0")).is_none() && sessions.of(&HeaderMap::new()).is_none()
         );
@@ -183,15 +215,17 @@ mod tests {
         assert!(sessions.of(&cookie(&set)).is_none());
     }
 
-    /// Goal: who logs in again and again does not fill the memory.
+    /// Goal: a user who logs in again and again neither fills the memory nor logs others out.
     #[test]
     fn the_number_of_sessions_has_a_bound() {
         let sessions = Sessions::default();
-        let first = sessions.begin("a", ClusterOptions::of("h:1"));
-        let others: Vec<String> =
-            (0..SESSIONS_MAX).map(|_| sessions.begin("b", ClusterOptions::of("h:1"))).collect();
-        assert!(sessions.of(&cookie(&first)).is_none());
-        assert!(others.iter().all(|other| sessions.of(&cookie(other)).is_some()));
+        let first = sessions.begin(login("a"), false);
+        let others: Vec<String> = (0..SESSIONS_MAX).map(|_| sessions.begin(login("b"), false)).collect();
+        assert!(sessions.of(&cookie(&first)).is_some());
+        assert_eq!(
+            others.iter().filter(|other| sessions.of(&cookie(other)).is_some()).count(),
+            SESSIONS_MAX - 1
+        );
     }
 
     #[test]

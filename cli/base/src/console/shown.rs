@@ -65,7 +65,7 @@ pub(super) fn content(bytes: Option<&[u8]>) -> String {
     let (class, text) = match std::str::from_utf8(bytes) {
         Ok(text) => match laid_out(text) {
             Some(json) => ("json", json),
-            None => ("text", text.to_owned()),
+            None => ("text", text[..text.ceil_char_boundary(BYTES_SHOWN_MAX + 1)].to_owned()),
         },
         Err(_) => ("bytes", hexadecimal(&bytes[..bytes.len().min(BYTES_SHOWN_MAX / 4)])),
     };

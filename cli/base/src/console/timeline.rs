@@ -1,12 +1,18 @@
 //! The time line: what has happened to the cluster, and what it cost.
+//!
+//! **Invariant:** a row is shown only to a visitor whose ACLs would reveal the same through Kafka's protocol.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Mutex;
 
 use klamm_core::event::Event;
 use klamm_core::figures::{Happening, Moment};
+use klamm_core::security::acl::{Operation, ResourceType};
+use klamm_net::untrusted::truncated;
 use klamm_reports::html::{Cell, Page};
 
+use super::fields::Fields;
+use super::rights::Right;
 use super::sessions::lock;
 use super::{Visit, forms, shown};
 use crate::exit::Failure;
@@ -15,6 +21,10 @@ use crate::when::now_ms;
 
 /// So many changes by visitors are remembered.
 const CHANGES_MAX: usize = 500;
+/// The longest name that Kafka's protocol carries.
+const NAME_BYTES_MAX: usize = 32 << 10;
+/// The text of a row is truncated here: it may quote clients.
+const TEXT_BYTES_MAX: usize = 1_024;
 /// So many moments stand on the page.
 const SHOWN_MAX: usize = 300;
 /// So many partitions or topics are named in a row.
@@ -22,17 +32,36 @@ const NAMED_MAX: usize = 4;
 
 /// What visitors have changed.
 #[derive(Default)]
-pub(super) struct Changes(Mutex<VecDeque<(i64, String)>>);
+pub(super) struct Changes(Mutex<VecDeque<Change>>);
+
+#[derive(Clone)]
+struct Change {
+    at_ms: i64,
+    user: String,
+    sentence: String,
+    /// What other users need to see it, besides `Alter` on the cluster.
+    subjects: Vec<Right>,
+}
+
+/// The rights to describe the topic or the group that a form changes.
+pub(super) fn subjects(fields: &Fields) -> Vec<Right> {
+    let named = [("name", ResourceType::Topic), ("topic", ResourceType::Topic), ("id", ResourceType::Group)];
+    let given = named.into_iter().filter(|(field, _)| fields.is_set(field));
+    given
+        .map(|(field, kind)| Right::describe(kind, &truncated(&fields.text(field), NAME_BYTES_MAX)))
+        .collect()
+}
 
 impl Changes {
     /// Somebody has changed something.
-    pub(super) fn note(&self, user: &str, sentence: &str) {
+    pub(super) fn note(&self, user: &str, sentence: &str, subjects: Vec<Right>) {
         tracing::info!(target: "klamm::console", %user, change = %sentence, "changed by hand");
         let mut changes = lock(&self.0);
         if changes.len() == CHANGES_MAX {
             changes.pop_front();
         }
-        changes.push_back((now_ms(), format!("{user}: {sentence}")));
+        let (user, sentence) = (user.to_owned(), truncated(&sentence, TEXT_BYTES_MAX));
+        changes.push_back(Change { at_ms: now_ms(), user, sentence, subjects });
     }
 }
 
@@ -44,6 +73,8 @@ pub(super) struct Row {
     /// Partitions or topics, and how many there are.
     names: Vec<String>,
     count: usize,
+    /// The names are those of topics, not of partitions.
+    names_topics: bool,
     /// What it has meant for clients; empty for nothing.
     cost: String,
     /// Somebody should look after it.
@@ -54,8 +85,8 @@ pub(super) struct Row {
 
 impl Row {
     fn new(at_ms: i64, what: impl Into<String>) -> Self {
-        let (what, cost, names) = (what.into(), String::new(), Vec::new());
-        Self { at_ms, what, names, count: 0, cost, is_grave: false, scenario: None }
+        let (what, cost, names) = (truncated(&what.into(), TEXT_BYTES_MAX), String::new(), Vec::new());
+        Self { at_ms, what, names, count: 0, names_topics: false, cost, is_grave: false, scenario: None }
     }
 
     fn grave(self) -> Self {
@@ -127,13 +158,20 @@ fn of_moment(moment: &Moment) -> Row {
             row(format!("Broker {id} is out of sync in {partitions}")).like("high-watermark")
         }
         Happening::JoinedIsr(id) => row(format!("Broker {id} is in sync in {partitions}")),
-        Happening::ReplicasChanged => row(format!("{partitions} on the way to other brokers")),
+        Happening::ReassignmentStarted => row(format!("Reassignment of {partitions} started")),
+        Happening::ReassignmentCancelled => row(format!("Reassignment of {partitions} cancelled")),
+        Happening::ReplicasChanged => row(format!("{partitions} reassigned")),
         Happening::TopicCreated => row(format!("{} created", many("topic"))),
         Happening::TopicDeleted => row(format!("{} deleted", many("topic"))),
         Happening::SettingChanged { of, key } => row(format!("Setting {key} of {of} changed")),
         Happening::FeatureChanged { name, level } => row(format!("Feature {name} is at level {level}")),
     };
-    Row { names: names.iter().map(ToString::to_string).collect(), count: *count, ..row }
+    Row {
+        names: names.iter().map(ToString::to_string).collect(),
+        count: *count,
+        names_topics: names_topics(what),
+        ..row
+    }
 }
 
 /// What only this node knows, in words.
@@ -175,15 +213,87 @@ fn of_event(at_ms: i64, event: &Event) -> Option<Row> {
     })
 }
 
-/// The newest rows about something, the newest first.
+fn names_topics(what: &Happening) -> bool {
+    matches!(what, Happening::TopicCreated | Happening::TopicDeleted)
+}
+
+/// The topic in the name of a topic or of a partition.
+fn topic_of(name: &str, is_topic: bool) -> &str {
+    name.rsplit_once('-').filter(|_| !is_topic).map_or(name, |(topic, _)| topic)
+}
+
+/// The rights for a moment: one for each of its names, or one for the whole moment if it has none.
+fn rights_for_moment(moment: &Moment) -> Vec<Right> {
+    if let Happening::SettingChanged { of, .. } = &moment.what {
+        return vec![match of.split_once(' ') {
+            Some(("topic", name)) => Right(Operation::DescribeConfigs, ResourceType::Topic, name.into()),
+            Some(("group", name)) => Right(Operation::DescribeConfigs, ResourceType::Group, name.into()),
+            _ => Right::on_cluster(Operation::DescribeConfigs),
+        }];
+    }
+    if moment.names.is_empty() {
+        return vec![Right::on_cluster(Operation::Describe)];
+    }
+    let topics = moment.names.iter().map(|name| topic_of(name, names_topics(&moment.what)));
+    topics.map(|topic| Right::describe(ResourceType::Topic, topic)).collect()
+}
+
+/// The part of a moment that the visitor may see. Its count does not reveal hidden topics either.
+fn visible_part(moment: &Moment, granted: &BTreeSet<Right>) -> Option<Moment> {
+    let allowed: Vec<bool> = rights_for_moment(moment).iter().map(|right| granted.contains(right)).collect();
+    if !allowed.contains(&true) {
+        return None;
+    }
+    let names = moment.names.iter().zip(&allowed).filter(|(_, is_allowed)| **is_allowed);
+    let names: Vec<_> = names.map(|(name, _)| name.clone()).collect();
+    // A moment counts more partitions than it names. Those are revealed with `Describe` on the cluster, as by DescribeLogDirs.
+    let is_whole = !allowed.contains(&false) && granted.contains(&Right::on_cluster(Operation::Describe));
+    Some(Moment { count: if is_whole { moment.count } else { names.len() }, names, ..moment.clone() })
+}
+
+fn right_for_event(event: &Event) -> Right {
+    match event {
+        Event::GroupRebalanced { group, .. } | Event::MemberExpired { group, .. } => {
+            Right::describe(ResourceType::Group, group)
+        }
+        Event::SyncedRecordsLost { partition, .. } | Event::TornTail { partition, .. } => {
+            Right::describe(ResourceType::Topic, &partition.topic)
+        }
+        Event::TransactionTimedOut { transactional_id, .. } => {
+            Right::describe(ResourceType::TransactionalId, transactional_id)
+        }
+        Event::LogDirFailed { .. } | Event::QuorumLeader { .. } => Right::on_cluster(Operation::Describe),
+        // Changes of ACLs, users and quotas name administrators and their addresses. New kinds of events start out as restricted.
+        _ => Right::on_cluster(Operation::Alter),
+    }
+}
+
+/// The newest rows about something that the visitor may see, the newest first.
 pub(super) fn newest(visit: &Visit<'_>, about: &str, count: usize) -> Vec<Row> {
-    let Visit { console, .. } = visit;
+    let Visit { console, session, .. } = visit;
     // Pages are made on threads that may wait.
     let moments =
         tokio::runtime::Handle::current().block_on(console.view.look(klamm_core::node::Node::moments));
-    let mut rows: Vec<Row> = moments.unwrap_or_default().iter().map(|moment| of_moment(moment)).collect();
-    rows.extend(console.view.events().iter().filter_map(|(at_ms, event)| of_event(*at_ms, event)));
-    rows.extend(lock(&console.changes.0).iter().map(|(at_ms, change)| Row::new(*at_ms, change.clone())));
+    let (moments, events, changes) =
+        (moments.unwrap_or_default(), console.view.events(), lock(&console.changes.0).clone());
+    let administers = Right::on_cluster(Operation::Alter);
+    let mut needed = BTreeSet::from([administers.clone(), Right::on_cluster(Operation::Describe)]);
+    needed.extend(moments.iter().flat_map(|moment| rights_for_moment(moment)));
+    needed.extend(events.iter().map(|(_, event)| right_for_event(event)));
+    needed.extend(changes.iter().flat_map(|change| change.subjects.clone()));
+    let granted = visit.granted(needed);
+    let moments = moments.iter().filter_map(|moment| visible_part(moment, &granted));
+    let mut rows: Vec<Row> = moments.map(|moment| of_moment(&moment)).collect();
+    let events = events.iter().filter(|(_, event)| granted.contains(&right_for_event(event)));
+    rows.extend(events.filter_map(|(at_ms, event)| of_event(*at_ms, event)));
+    let is_visible = |change: &&Change| {
+        (change.user == session.login.user || granted.contains(&administers))
+            && change.subjects.iter().all(|right| granted.contains(right))
+    };
+    let changes = changes.iter().filter(is_visible);
+    rows.extend(
+        changes.map(|change| Row::new(change.at_ms, format!("{}: {}", change.user, change.sentence))),
+    );
     let about = about.to_lowercase();
     rows.retain(|row| row.is_about(&about));
     rows.sort_by_key(|row| std::cmp::Reverse(row.at_ms));
@@ -196,7 +306,7 @@ fn concerned(row: &Row) -> Vec<String> {
     if row.count <= NAMED_MAX {
         return row.names.clone();
     }
-    let topic = |name: &String| name.rsplit_once('-').map_or(name.clone(), |(topic, _)| topic.to_owned());
+    let topic = |name: &String| topic_of(name, row.names_topics).to_owned();
     let topics: BTreeSet<String> = row.names.iter().map(topic).collect();
     let mut named: Vec<String> = topics.iter().take(NAMED_MAX).cloned().collect();
     if topics.len() > NAMED_MAX || row.count > row.names.len() {
@@ -208,7 +318,7 @@ fn concerned(row: &Row) -> Vec<String> {
 /// A table of rows.
 pub(super) fn table(page: &mut Page, rows: &[Row]) {
     if rows.is_empty() {
-        return page.paragraph("Nothing that this node remembers.");
+        return page.paragraph("No events to show.");
     }
     let row = |row: &Row| {
         let mark =
@@ -235,7 +345,7 @@ pub(super) fn table(page: &mut Page, rows: &[Row]) {
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let about = visit.fields.text("about");
     let lead = "Elections, replicas, brokers, topics and settings of the whole cluster; rebalances, disks and changes by hand as this \
-                broker knows them. Since its last start, the newest first.";
+                broker knows them. Since its last start, the newest first, limited to what your ACLs allow.";
     let mut page = Page::plain("Time line", lead);
     page.raw(&forms::search("About", "about", about, ""));
     table(&mut page, &newest(visit, about, SHOWN_MAX));

@@ -1,0 +1,6 @@
+//! The console and the HTTP listeners, on real processes. The checks with a browser and with nginx are in `net/interop/console`.
+
+mod access;
+mod listener;
+mod records;
+mod rig;
