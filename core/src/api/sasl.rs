@@ -14,7 +14,7 @@ use klamm_wire::{ErrorCode, Secret, Str};
 
 use crate::config::MechanismConfig;
 use crate::connection::{Call, Ending, Login, Session, Ticket};
-use crate::edge::{Admission, CloseReason, Effect, Effects, Negotiated};
+use crate::edge::{Admission, CloseReason, Effect, Effects, Negotiated, Peer};
 use crate::event::Event;
 use crate::flaw::Flaw;
 use crate::image::MetadataImage;
@@ -41,10 +41,10 @@ struct Known<'a> {
 }
 
 impl<'a> Known<'a> {
-    fn new(node: &'a Node, now: Now, listener: &str) -> Self {
-        let image = &*node.env.image;
+    fn new(node: &'a Node, now: Now, peer: &Peer) -> Self {
+        let image = node.provisional_image(peer.kind).unwrap_or(&node.env.image);
         let beginning = if image.is_empty() { node.beginning().unwrap_or_default() } else { Vec::new() };
-        let mechanisms = node.env.config.sasl.listeners.get(listener);
+        let mechanisms = node.env.config.sasl.listeners.get(&peer.listener);
         let token_key = node.env.config.delegation.key.as_ref();
         let takes_ended_tokens = node.env.config.has_flaw(Flaw::EndedTokenLetsIn);
         Self { mechanisms, now_ms: now.wall_ms, token_key, takes_ended_tokens, image, beginning }
@@ -171,7 +171,7 @@ pub(crate) fn authenticate(
         return Some(refusal(ErrorCode::ILLEGAL_SASL_STATE, told.into()));
     };
     let mechanism = exchange.mechanism();
-    let step = exchange.take(&request.auth_bytes, &Known::new(node, now, &call.peer.listener));
+    let step = exchange.take(&request.auth_bytes, &Known::new(node, now, &call.peer));
     match step {
         Ok(Step::Challenge(auth_bytes)) => {
             node.connections.set_login(id, Login::Running { exchange, is_raw, before });

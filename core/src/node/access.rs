@@ -196,6 +196,18 @@ impl Node {
         resource_type: ResourceType,
         name: &str,
     ) -> bool {
+        if let Some(image) = self.provisional_image(call.peer.kind)
+            && let Some(authorizer) = self.env.config.authorizer.as_ref().filter(|_| !call.is_own)
+        {
+            // ClusterAction is all that an election needs. Without any metadata there are no ACLs to decide by.
+            let is_known =
+                !image.is_empty() && (self.access.is_loaded || operation == Operation::ClusterAction);
+            let (flaw, asker) = (self.env.config.flaw, asker_of(call));
+            return (is_known || authorizer.super_users.contains(&call.principal))
+                && authorizer
+                    .decide_with(flaw, image.acls(), &asker, operation, resource_type, name)
+                    .is_allowed();
+        }
         !self.has_access_control(call)
             || self.access.decide(&self.env.config, &self.env.image, call, (operation, resource_type, name))
     }

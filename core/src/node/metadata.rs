@@ -12,11 +12,12 @@ use crate::config::{Config, FlushPolicy, TopicConfig};
 use crate::connection::Ticket;
 use crate::controller::Controller;
 use crate::coordinator::{Hosted, ReplicatedState};
-use crate::edge::{Effect, Effects};
+use crate::edge::{Effect, Effects, ListenerKind};
 use crate::event::Event;
 use crate::figures::{Aside, Histogram, Timeline};
 use crate::image::MetadataImage;
 use crate::log::Read;
+use crate::node::provisional::Provisional;
 use crate::node::{Node, Phase};
 use crate::quorum::{FetchPlan, LogView, Quorum};
 use crate::time::{Now, Timestamp};
@@ -38,6 +39,8 @@ pub(crate) struct Metadata {
     is_started: bool,
     /// First offset whose record is not in the image.
     next: Offset,
+    /// The users and ACLs of controller listeners, from the start until a leader has said what is committed.
+    pub(crate) provisional: Option<Provisional>,
     /// Fetches of others that wait for the disk.
     pub(crate) reads: Vec<(Ticket, FetchPlan)>,
     /// Bytes of the metadata log since the newest snapshot.
@@ -81,6 +84,7 @@ impl Metadata {
             scanned: None,
             is_started: false,
             next: 0,
+            provisional: None,
             reads: Vec::new(),
             bytes_since_snapshot: 0,
             commits: Aside::default(),
@@ -125,8 +129,18 @@ impl Node {
             .clone()
     }
 
+    /// The users and ACLs that apply to a listener instead of the committed ones, if any do.
+    pub(crate) fn provisional_image(&self, kind: ListenerKind) -> Option<&MetadataImage> {
+        self.metadata
+            .provisional
+            .as_ref()
+            .filter(|_| kind == ListenerKind::Controller)
+            .map(Provisional::image)
+    }
+
     /// The image of the newest snapshot; the log has to say what came after.
     pub(crate) fn begin_loading_metadata(&mut self, image: MetadataImage, end: Offset) {
+        self.metadata.provisional = Provisional::new(&self.env.config, &image);
         self.env.image = Arc::new(image);
         self.metadata.next = end;
         self.metadata.scanned = Some(end);
@@ -148,6 +162,7 @@ impl Node {
             fx.push(Effect::Observe(Event::AccessRules { count }));
         }
         self.metadata.timeline.adopt(&self.env.image);
+        self.metadata.provisional = None;
         self.metadata.next = end;
         self.metadata.bytes_since_snapshot = 0;
         self.on_image_replaced(now, fx, &before);
@@ -241,6 +256,7 @@ impl Node {
         let committed = self.metadata.quorum.high_watermark();
         if committed > 0 && self.metadata.next >= committed {
             self.access.loaded();
+            self.metadata.provisional.take_if(|provisional| provisional.is_superseded_by(committed));
         }
         self.maybe_host_controller(now, fx);
         self.maybe_register_controller(now, fx);
@@ -281,7 +297,10 @@ impl Node {
 ///
 /// # Errors
 /// `CORRUPT_MESSAGE`.
-fn records_of(batches: Bytes, from: Offset) -> Result<Vec<(Offset, i64, MetadataRecord)>, ErrorCode> {
+pub(super) fn records_of(
+    batches: Bytes,
+    from: Offset,
+) -> Result<Vec<(Offset, i64, MetadataRecord)>, ErrorCode> {
     let corrupt = |_| ErrorCode::CORRUPT_MESSAGE;
     let mut found = Vec::new();
     for batch in Batches::new(batches) {

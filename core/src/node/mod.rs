@@ -29,6 +29,7 @@ mod opening_queue;
 mod partition_deletion;
 mod peers;
 mod producer_ids;
+mod provisional;
 mod quorum;
 mod quotas;
 mod readiness;

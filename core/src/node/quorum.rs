@@ -101,6 +101,9 @@ impl Node {
 
     /// The metadata log has been cut, or begins anew.
     pub(crate) fn on_metadata_truncated(&mut self, now: Now, fx: &mut Effects) {
+        if let Some(provisional) = &mut self.metadata.provisional {
+            provisional.truncate(&self.env.image, self.partitions[&METADATA_PARTITION].log.log_end_offset());
+        }
         if self.metadata.is_started() {
             return self.drive(now, fx, |quorum, cx, log| quorum.on_log_changed(cx, log));
         }
@@ -264,6 +267,9 @@ impl Node {
     /// Batches of another leader, which the quorum has looked at.
     fn append_metadata(&mut self, now: Now, fx: &mut Effects, batches: Bytes) -> Vec<QuorumEvent> {
         self.metadata.bytes_since_snapshot += batches.len() as u64;
+        if let Some(provisional) = &mut self.metadata.provisional {
+            provisional.append(batches.clone());
+        }
         let partition = self.partitions.get_mut(&METADATA_PARTITION).expect("the metadata log is open");
         let appended = partition.log.append_as_follower(&mut self.env.cx(now, fx), batches, LeaderEpoch::MAX);
         appended.expect("the quorum only accepts batches that continue the log");
@@ -327,6 +333,9 @@ impl Metadata {
     /// `CORRUPT_MESSAGE`.
     fn show(&mut self, batches: Bytes, next_offset: Offset) -> Result<(), ErrorCode> {
         self.bytes_since_snapshot += batches.len() as u64;
+        if let Some(provisional) = &mut self.provisional {
+            provisional.append(batches.clone());
+        }
         for batch in Batches::new(batches) {
             self.quorum.on_log_read(&batch.map_err(|_| ErrorCode::CORRUPT_MESSAGE)?);
         }
