@@ -173,6 +173,33 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("log", &["klamm log dump klamm-data/orders-0"]),
     ("log dump", &["klamm log dump klamm-data/orders-0", "klamm log dump klamm-data/orders-0 --records"]),
     ("storage", &["klamm storage info -c server.properties"]),
+    (
+        "storage recover-quorum",
+        &[
+            "klamm storage recover-quorum -c node1.properties -c node2.properties --dry-run",
+            "klamm storage recover-quorum -c server.properties --export /shared/recovery",
+            "klamm storage recover-quorum -c server.properties --from /shared/recovery",
+        ],
+    ),
+    (
+        "backup",
+        &["klamm backup create /backups/monday -c server.properties", "klamm backup verify /backups/monday"],
+    ),
+    (
+        "backup create",
+        &[
+            "klamm backup create /backups/monday -c server.properties",
+            "klamm backup create monday --data klamm-data",
+        ],
+    ),
+    ("backup verify", &["klamm backup verify /backups/monday"]),
+    (
+        "backup restore",
+        &[
+            "klamm backup restore /backups/monday -c server.properties",
+            "klamm backup restore monday --data klamm-data",
+        ],
+    ),
     ("perf", &["klamm perf produce test", "klamm perf latency test --rate 1000"]),
     ("perf produce", &["klamm perf produce test -n 1000000"]),
     ("perf consume", &["klamm perf consume test -n 1000000"]),

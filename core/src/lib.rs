@@ -30,6 +30,7 @@ mod peer;
 pub mod properties;
 mod quorum;
 pub mod quota;
+pub mod recovery;
 mod replica;
 pub mod security;
 mod share;

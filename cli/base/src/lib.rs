@@ -17,6 +17,7 @@ pub mod hanging;
 pub mod health;
 pub mod logging;
 mod names;
+mod offline;
 pub mod producing;
 pub mod properties;
 pub mod record_json;

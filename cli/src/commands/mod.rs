@@ -35,7 +35,7 @@ mod user;
 pub use kafka::missing;
 
 use clap::Subcommand;
-use klamm_cli_base::commands::{consume, log, perf, produce, serve};
+use klamm_cli_base::commands::{backup, consume, log, perf, produce, serve};
 
 use crate::context::Context;
 use crate::exit::Outcome;
@@ -89,8 +89,10 @@ commands! {
     Profile(profile::Profile),
     /// Looks into data directories
     Log(log::Log),
-    /// Prepares data directories, and says whose they are
+    /// Formats data directories, shows their ids, and recovers a lost quorum
     Storage(storage::Storage),
+    /// Backs up stopped nodes, verifies backups and restores them
+    Backup(backup::Backup),
     /// Measures throughput and latency of a broker
     Perf(perf::Perf),
     /// Kafka's own flags: creates, lists, describes, alters and deletes topics

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use klamm_cli_base::commands::recover_quorum::RecoverQuorum;
 use klamm_cli_base::formatting::{BeginningFile, draw_uuid, is_formatted, owner, prepare};
 use klamm_core::config::{Config, Settings};
 use klamm_core::format::{self, InitialVoter, InitialVoters};
@@ -18,7 +19,7 @@ use crate::exit::{Exit, Failure, Outcome};
 use crate::render::{print_json, print_line};
 use crate::users::NewUser;
 
-/// Prepares data directories, and says whose they are.
+/// Formats data directories, shows their ids, and recovers a lost quorum.
 #[derive(Debug, Args)]
 pub struct Storage {
     #[command(subcommand)]
@@ -30,7 +31,7 @@ enum Action {
     /// Prepares the data directory of a node. Needed only for the first controllers of a quorum whose voters stand in
     /// the metadata log: without `controller.quorum.voters`
     Format(Format),
-    /// Says whose a data directory is
+    /// Shows the cluster, node and directory ids of a data directory
     Info {
         /// The node's server.properties
         #[arg(short, long, value_name = "FILE")]
@@ -51,6 +52,7 @@ enum Action {
         feature: Vec<(String, i16)>,
     },
     Certificates(Certificates),
+    RecoverQuorum(RecoverQuorum),
 }
 
 /// What is to be prepared.
@@ -97,6 +99,7 @@ impl Storage {
             Action::Format(format) => format.run(),
             Action::Info { config } => info(context, &config),
             Action::Certificates(certificates) => certificates.run(context),
+            Action::RecoverQuorum(recover) => recover.run(context),
             Action::RandomUuid => {
                 random_uuid(context);
                 Ok(())

@@ -92,6 +92,11 @@ impl Node {
         let Some(StepDone::Listed(entries)) = done.into_iter().next_back() else {
             unreachable!("the disk must answer a listing with entries")
         };
+        if entries.iter().any(|entry| &*entry.name == directory::RESTORE_MARKER) {
+            let place = place(&self.env.config, dir);
+            let reason = format!("{place} holds an incomplete restore; run `klamm backup restore` again");
+            return self.halt(fx, Reason::Refused(reason));
+        }
         let directory = &mut self.directories[usize::from(dir)];
         let mut steps = Vec::new();
         for DirEntry { name, is_dir, .. } in &entries {

@@ -22,6 +22,8 @@ pub(crate) const BROKER_EPOCH: &str = "klamm.broker.epoch";
 pub(crate) const KAFKAS_LOGS: &str = "klamm.logs-from-kafka";
 /// What a fresh cluster begins with. Kafka: `BootstrapDirectory`.
 pub(crate) const BOOTSTRAP: &str = "bootstrap.checkpoint";
+/// Present while `klamm backup restore` writes the directory.
+pub(crate) const RESTORE_MARKER: &str = "klamm.restore-incomplete";
 pub(crate) const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 
 /// What is known of a log directory.

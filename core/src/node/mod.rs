@@ -14,7 +14,7 @@ mod controller_registration;
 mod coordinators;
 mod delayed;
 mod directories;
-mod directory;
+pub(crate) mod directory;
 mod figures;
 mod forwarding;
 mod groups;
@@ -39,7 +39,7 @@ pub(crate) mod shares;
 mod stop;
 mod stop_check;
 mod survey;
-mod synced_offsets;
+pub(crate) mod synced_offsets;
 #[cfg(test)]
 mod tests;
 mod topic_creation;

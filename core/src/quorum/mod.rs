@@ -65,6 +65,7 @@ mod fetch;
 mod follower;
 mod leader;
 mod load;
+pub(crate) mod offline;
 mod receive;
 mod reply;
 mod serve;

@@ -69,7 +69,16 @@ impl Layout {
         Ok(created)
     }
 
-    fn write(&self, directory: &Path) -> io::Result<()> {
+    /// Where a node keeps its data below the directory of its cluster.
+    pub fn node_directory(directory: &Path, id: i32) -> PathBuf {
+        node_directory(directory, id)
+    }
+
+    /// Writes the description of the cluster into its directory.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn write(&self, directory: &Path) -> io::Result<()> {
         fs::create_dir_all(directory)?;
         let temporary = directory.join(format!("{DESCRIPTION}.tmp"));
         let mut file = fs::File::create(&temporary)?;
