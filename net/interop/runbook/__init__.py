@@ -1,0 +1,1 @@
+"""Executes the procedures of the runbook, the backup page and the operations page on secured clusters under load."""
