@@ -153,8 +153,8 @@ fn submit(
     }
 }
 
-/// Answers from the committed image: whose tokens are asked for, as far as who asks owns them, may renew them, or has a right to
-/// see them.
+/// Answers from the committed image: whose tokens are asked for, as far as who asks owns them, requested them, may renew them, or
+/// has a right to see them.
 ///
 /// Kafka: `DelegationTokenManager.filterToken`.
 pub(crate) fn describe(
@@ -180,9 +180,12 @@ pub(crate) fn describe(
     let image = node.env.image.clone();
     let mut tokens = Vec::new();
     for token in image.tokens() {
-        let is_asked = |owners: &Vec<Principal>| owners.iter().any(|owner| is_owner_or_renewer(token, owner));
-        let is_shown = owners.as_ref().is_none_or(is_asked)
-            && (is_owner_or_renewer(token, &call.principal)
+        // Unlike renewing, describing includes the requester. Kafka: `TokenInformation.ownerOrRenewer`.
+        let is_party = |principal: &Principal| {
+            is_owner_or_renewer(token, principal) || *token.requester == *format!("{principal}")
+        };
+        let is_shown = owners.as_ref().is_none_or(|owners| owners.iter().any(is_party))
+            && (is_party(&call.principal)
                 || node.sees(call, Operation::Describe, ResourceType::DelegationToken, &token.token_id)
                 || node.sees(call, Operation::DescribeTokens, ResourceType::User, &token.owner));
         if is_shown {
