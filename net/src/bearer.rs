@@ -1,94 +1,120 @@
-//! The tokens with which this process logs in at others by OAUTHBEARER, and when they are replaced.
+//! The tokens with which this process authenticates by OAUTHBEARER, and when they are replaced.
+
+mod key;
+mod retrieve;
 
 use std::io;
+use std::sync::{Arc, Mutex, MutexGuard};
 
-use klamm_core::security::token_source::{self, TokenServer, TokenSource, end_of, token_in, unsigned_token};
+use klamm_core::config::ConfigError;
+use klamm_core::security::token_options::TokenOptions;
+use klamm_core::security::token_source::{TokenSource, end_of};
 use klamm_wire::Secret;
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::{mpsc, oneshot};
 
-use crate::http;
 use crate::platform::Platform;
-use crate::tls::ClientTls;
+use crate::tokens::as_io_error;
 
-/// How much of its time a token is used, in percent. Kafka: `sasl.login.refresh.window.factor`.
-const USED_PERCENT: i64 = 80;
-/// One that does not say when it ends is used so long.
-const UNKNOWN_MS: i64 = 60_000;
-/// How often a new one is asked for at most.
+/// The shortest time between two requests for a token, and the longest that a valid token is held back for a newer one.
 const PAUSE_MS: i64 = 1000;
-/// So long after a failure.
-const PATIENCE_MS: i64 = 10_000;
+/// The time until the next request after one has failed. Kafka: `ExpiringCredentialRefreshingLogin`.
+const AFTER_FAILURE_MS: i64 = 10_000;
 
-/// Tokens from one place. Each is fetched once, for all connections.
+/// Tokens from one source. Each is fetched once, for all connections.
 #[derive(Debug)]
-pub struct Bearer {
+pub struct Bearer(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
     source: TokenSource,
-    newest: Mutex<Option<Held>>,
+    options: TokenOptions,
+    state: Mutex<State>,
+    /// Held during a request.
+    turn: tokio::sync::Mutex<()>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    token: Option<Held>,
+    /// The number of failed requests, and the reason of the last.
+    failures: u64,
+    error: Option<ConfigError>,
 }
 
 /// Times are those of the wall clock, as in tokens: in milliseconds.
 #[derive(Clone, Debug)]
 struct Held {
+    /// With the SASL extensions.
     token: Secret,
-    /// When there should be another one.
-    renew_at_ms: i64,
+    refresh_at_ms: i64,
     ends_at_ms: Option<i64>,
 }
 
+impl Held {
+    /// The time until it expires, if it has not.
+    fn left_ms(&self, now_ms: i64) -> Option<i64> {
+        self.ends_at_ms.map(|end_ms| end_ms.saturating_sub(now_ms)).filter(|left_ms| *left_ms > 0)
+    }
+}
+
 impl Bearer {
-    /// Has none yet.
+    /// Uses the default options, and has no token yet.
     #[must_use]
     pub fn new(source: TokenSource) -> Self {
-        Self { source, newest: Mutex::default() }
+        Self::with_options(source, TokenOptions::default())
     }
 
-    /// The token to log in with.
+    /// Has no token yet.
+    #[must_use]
+    pub fn with_options(source: TokenSource, options: TokenOptions) -> Self {
+        Self(Arc::new(Shared {
+            source,
+            options,
+            state: Mutex::default(),
+            turn: tokio::sync::Mutex::default(),
+        }))
+    }
+
+    /// The token to authenticate with, followed by the configured SASL extensions.
     ///
     /// # Errors
-    /// There is none that has not ended, and no other one can be had; in words, without any secret.
+    /// There is no valid token, and a new one cannot be obtained. The message contains no secret.
     pub async fn token<P: Platform>(&self, platform: &P) -> io::Result<Secret> {
-        self.held(platform).await.map(|held| held.token)
+        self.obtain(platform).await.map_err(as_io_error)
     }
 
-    async fn held<P: Platform>(&self, platform: &P) -> io::Result<Held> {
-        let mut newest = self.newest.lock().await;
-        let now_ms = platform.now().wall_ms;
-        if let Some(held) = newest.as_ref().filter(|held| now_ms < held.renew_at_ms) {
-            return Ok(held.clone());
-        }
-        let held = match (self.fetch(platform).await, newest.take()) {
-            (Ok(token), _) => {
-                let ends_at_ms = end_of(&token);
-                let used_ms = ends_at_ms.map_or(UNKNOWN_MS, |end_ms| {
-                    end_ms.saturating_sub(now_ms).saturating_mul(USED_PERCENT) / 100
-                });
-                Held { token, renew_at_ms: now_ms.saturating_add(used_ms.max(PAUSE_MS)), ends_at_ms }
-            }
-            // The old one is good for a while.
-            (Err(error), Some(old)) if old.ends_at_ms.is_some_and(|end_ms| now_ms < end_ms) => {
-                tracing::warn!(%error, "there is no new token to log in with");
-                Held { renew_at_ms: now_ms + PAUSE_MS, ..old }
-            }
-            (Err(error), _) => return Err(error),
+    pub(crate) async fn obtain<P: Platform>(&self, platform: &P) -> Result<Secret, ConfigError> {
+        let (now, held) = (platform.now(), self.0.state().token.clone());
+        let due = held.filter(|held| held.refresh_at_ms <= now.wall_ms);
+        let Some((left_ms, old)) = due.and_then(|held| Some((held.left_ms(now.wall_ms)?, held))) else {
+            return self.0.refreshed(platform).await.map(|held| held.token);
         };
-        Ok(newest.insert(held).clone())
+        // The old token is still valid, so a slow issuer must not delay authentication.
+        let (shared, background, (sender, newer)) =
+            (Arc::clone(&self.0), platform.clone(), oneshot::channel());
+        platform.spawn(async move { drop(sender.send(shared.refreshed(&background).await)) });
+        tokio::select! {
+            biased;
+            Ok(newer) = newer => newer.map(|held| held.token),
+            () = platform.sleep_until(now.monotonic.after_ms(PAUSE_MS.min(left_ms / 2))) => Ok(old.token),
+        }
     }
 
     /// Tells a client each new token, until it has ended.
     pub(crate) async fn renew<P: Platform>(&self, platform: P, client: mpsc::Sender<Secret>) {
         let mut told = None;
         loop {
-            let wait_ms = match self.held(&platform).await {
+            let wait_ms = match self.0.refreshed(&platform).await {
                 Ok(held) => {
                     if told.as_ref() != Some(&held.token) && client.send(held.token.clone()).await.is_err() {
                         return;
                     }
                     told = Some(held.token);
-                    held.renew_at_ms - platform.now().wall_ms
+                    held.refresh_at_ms - platform.now().wall_ms
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "there is no token to log in with");
-                    PATIENCE_MS
+                    tracing::warn!(error = %as_io_error(error), "cannot get an OAuth token");
+                    AFTER_FAILURE_MS
                 }
             };
             tokio::select! {
@@ -98,38 +124,58 @@ impl Bearer {
             }
         }
     }
+}
 
-    async fn fetch<P: Platform>(&self, platform: &P) -> io::Result<Secret> {
-        match &self.source {
-            TokenSource::File(path) => {
-                let path = path.to_string();
-                let read = move || {
-                    std::fs::read_to_string(&path).map_err(|error| failed(&format!("{path}: {error}")))
-                };
-                platform.compute(read).await.map(|text| text.trim().into())
-            }
-            TokenSource::Server(server) => ask(platform, server).await,
-            TokenSource::Unsigned(claims) => Ok(unsigned_token(claims, platform.now().wall_ms)),
-        }
+impl Shared {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("no holder of this lock panics")
     }
-}
 
-async fn ask<P: Platform>(platform: &P, server: &TokenServer) -> io::Result<Secret> {
-    let settings = server.url.starts_with("https:").then(|| server.tls.clone());
-    let tls = platform.compute(move || settings.map(|settings| ClientTls::open(&settings)).transpose()).await;
-    let tls = tls.map_err(|error| failed(&error.to_string()))?;
-    let user = server.user.text().unwrap_or_default();
-    let answer = http::post(platform, tls.as_ref(), &server.url, user, &server.form).await;
-    let answer = answer.map_err(|error| failed(&error.to_string()))?;
-    token_in(&answer).ok_or_else(|| failed("there is no access_token in the answer"))
-}
-
-fn failed(why: &str) -> io::Error {
-    io::Error::other(format!("{}: {why}", token_source::URL))
+    /// The current token, after a request for a new one if that is due. Concurrent callers share the outcome of one request.
+    async fn refreshed<P: Platform>(&self, platform: &P) -> Result<Held, ConfigError> {
+        let failures = self.state().failures;
+        let _turn = self.turn.lock().await;
+        {
+            let state = self.state();
+            if let Some(held) =
+                state.token.as_ref().filter(|held| platform.now().wall_ms < held.refresh_at_ms)
+            {
+                return Ok(held.clone());
+            }
+            if let Some(error) = state.error.as_ref().filter(|_| state.failures != failures) {
+                return Err(error.clone());
+            }
+        }
+        let retrieved = retrieve::retrieve(platform, &self.source, &self.options).await;
+        let (mut state, now_ms) = (self.state(), platform.now().wall_ms);
+        let held = match retrieved {
+            Ok(token) => Held {
+                refresh_at_ms: self
+                    .options
+                    .refresh_at_ms(&token, now_ms, retrieve::random()[0])
+                    .max(now_ms + PAUSE_MS),
+                ends_at_ms: end_of(&token),
+                token: self.options.with_extensions(&token),
+            },
+            Err(error) => {
+                (state.failures, state.error) = (state.failures + 1, Some(error.clone()));
+                let valid = state.token.take().and_then(|old| Some((old.left_ms(now_ms)?, old)));
+                let Some((left_ms, old)) = valid else { return Err(error) };
+                tracing::warn!(error = %as_io_error(error), "cannot refresh the OAuth token; the current one stays in use");
+                Held {
+                    refresh_at_ms: now_ms + (left_ms / 4).clamp(PAUSE_MS, AFTER_FAILURE_MS).min(left_ms),
+                    ..old
+                }
+            }
+        };
+        Ok(state.token.insert(held).clone())
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use klamm_core::security::token_source::unsigned_token;
+
     use super::*;
     use crate::platform::TokioPlatform;
 
@@ -150,16 +196,16 @@ mod tests {
         assert!(
             bearer.token(&platform).await.expect_err("there is none").to_string().contains("endpoint.url")
         );
-        let first = token("first", 9_000);
+        let first = token("first", 90_000);
         assert_eq!(bearer.token(&platform).await.expect("it is there"), first);
         let second = token("second", 3_600_000);
         assert_eq!(bearer.token(&platform).await.expect("it is there"), first, "it is good for a while");
-        let is_due = || async { bearer.newest.lock().await.as_mut().expect("it is held").renew_at_ms = 0 };
-        is_due().await;
+        let is_due = || bearer.0.state().token.as_mut().expect("it is held").refresh_at_ms = 0;
+        is_due();
         std::fs::rename(&path, path.with_extension("away")).expect("it goes");
-        assert_eq!(bearer.token(&platform).await.expect("the old one"), first);
+        assert_eq!(bearer.0.refreshed(&platform).await.expect("the old one").token, first);
         std::fs::rename(path.with_extension("away"), &path).expect("it comes back");
-        is_due().await;
-        assert_eq!(bearer.token(&platform).await.expect("it is there"), second);
+        is_due();
+        assert_eq!(bearer.0.refreshed(&platform).await.expect("it is there").token, second);
     }
 }

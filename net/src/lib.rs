@@ -40,7 +40,7 @@ mod said;
 pub mod server;
 pub mod tickets;
 pub mod tls;
-mod tokens;
+pub mod tokens;
 pub mod untrusted;
 mod web;
 

@@ -25,7 +25,7 @@ use crate::kerberos::Kerberos;
 use crate::platform::Platform;
 use crate::said::Seldom;
 use crate::tickets::{Failed, Tickets};
-use crate::tokens::Tokens;
+use crate::tokens::{OAuth, Tokens};
 
 /// A login that takes longer is given up.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -53,14 +53,17 @@ impl Logins {
     pub fn new(config: &Config, seed: u64) -> Self {
         // What the node draws is told to others, and says nothing about this.
         let rng = Rng::new(seed.rotate_left(32) ^ 0x6c6f_6769_6e73_2121);
-        let tokens = Arc::new(Tokens::new(&config.sasl));
+        let OAuth { tokens, bearers } = OAuth::new(&config.sasl);
         let kerberos = Arc::new(Kerberos::new(&config.sasl));
-        let sources = config.sasl.token_sources.iter();
-        let bearers = sources.map(|(kind, source)| (*kind, Bearer::new(source.clone()))).collect();
         let sources = config.sasl.ticket_sources.iter();
         let tickets = sources.map(|(kind, source)| (*kind, Tickets::new(source.clone()))).collect();
         let (sasl, drawn) = (config.sasl.clone(), Some(Mutex::new(rng)));
         Self { sasl, drawn, tokens, bearers, tickets, kerberos, ..Self::default() }
+    }
+
+    /// Uses the keys and tokens that were fetched before the start.
+    pub(crate) fn with_oauth(self, OAuth { tokens, bearers }: OAuth) -> Self {
+        Self { tokens, bearers, ..self }
     }
 
     /// Who logs in on this channel; `None` where nobody has to.

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use klamm_core::config::ConfigError;
 use klamm_core::security::jaas::LoginModule;
+use klamm_core::security::token_options::TokenOptions;
 use klamm_core::security::token_source::TokenSource;
 use klamm_net::TokioPlatform;
 use klamm_net::bearer::Bearer;
@@ -12,7 +13,7 @@ use klamm_wire::{Secret, Str};
 use crate::exit::{Exit, Failure};
 
 fn failed(why: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Failure, "cannot get a token to log in with", why)
+    Failure::new(Exit::Failure, "cannot get an OAuth token", why)
 }
 
 /// Those of one client's settings, for everything that a command does with them.
@@ -42,8 +43,9 @@ impl Tokens {
             return Ok(Arc::clone(bearer));
         }
         let wrong = |error: ConfigError| Failure::new(Exit::Usage, "cannot log in", error);
-        let source = TokenSource::read(get, module).map_err(wrong)?;
-        Ok(Arc::clone(self.0.get_or_init(|| Arc::new(Bearer::new(source)))))
+        let source = TokenSource::read(&get, module).map_err(wrong)?;
+        let options = TokenOptions::read_for_client(&get, module).map_err(wrong)?;
+        Ok(Arc::clone(self.0.get_or_init(|| Arc::new(Bearer::with_options(source, options)))))
     }
 }
 
@@ -54,7 +56,10 @@ impl Tokens {
 pub fn fetch(bearer: &Bearer) -> Result<Secret, Failure> {
     let fetch = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(async { bearer.token(&TokioPlatform::current()).await })
+        let token = runtime.block_on(async { bearer.token(&TokioPlatform::current()).await });
+        // A name lookup that has timed out may still be running.
+        runtime.shutdown_background();
+        token
     };
     // On a thread of its own: whoever asks may be a task, which must not wait.
     let fetched = std::thread::scope(|scope| scope.spawn(fetch).join());

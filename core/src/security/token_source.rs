@@ -1,22 +1,23 @@
-//! Where somebody gets the tokens that he logs in with by OAUTHBEARER.
+//! Where a client gets the tokens that it presents with OAUTHBEARER.
 //!
-//! Kafka: `DefaultJwtRetriever`, `ClientCredentialsJwtRetriever`, `FileJwtRetriever`, `OAuthBearerUnsecuredLoginCallbackHandler`.
+//! Kafka: `DefaultJwtRetriever`, `ClientCredentialsJwtRetriever`, `JwtBearerJwtRetriever`, `FileJwtRetriever`,
+//! `OAuthBearerUnsecuredLoginCallbackHandler`.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
-use core::fmt::Write as _;
 
 use base64::Engine as _;
-use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use base64::engine::general_purpose::STANDARD;
 use klamm_wire::{Secret, Str};
 
+use super::assertion::{self, Assertion, AssertionGrant};
 use super::jaas::LoginModule;
-use super::tokens::object;
+use super::jose::{self, Object};
+use super::oauth_settings::{Settings, file_path};
+use super::token_options::TokenOptions;
 use crate::config::{ConfigError, TlsSettings};
-use crate::json::Json;
 
 /// `sasl.oauthbearer.token.endpoint.url`.
 pub const URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -26,9 +27,14 @@ pub const ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 pub const SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 /// `sasl.oauthbearer.scope`.
 pub const SCOPE: &str = "sasl.oauthbearer.scope";
-/// What nobody has signed lasts so long.
-const UNSIGNED_SECONDS: i64 = 3600;
-/// How options are called that say what a token claims that nobody signs.
+const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
+const RETRIEVERS: [&str; 4] =
+    ["DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "JwtBearerJwtRetriever", "FileJwtRetriever"];
+const HANDLER: &str = "sasl.login.callback.handler.class";
+const UNSECURED_HANDLER: &str = "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler";
+const HANDLERS: [&str; 3] =
+    ["OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler", UNSECURED_HANDLER];
+/// The prefix of JAAS options that set a string claim of an unsecured token.
 const CLAIM: &str = "unsecuredLoginStringClaim_";
 
 /// Where tokens are.
@@ -40,6 +46,8 @@ pub enum TokenSource {
     Server(Box<TokenServer>),
     /// Nobody signs them, and these are their claims. For development.
     Unsigned(BTreeMap<Str, Str>),
+    /// At a token endpoint, in exchange for a JWT assertion.
+    Assertion(Box<AssertionGrant>),
 }
 
 /// Somebody who makes tokens.
@@ -64,101 +72,131 @@ impl TokenSource {
         get: impl Fn(&str) -> Option<Str>,
         module: Option<&LoginModule>,
     ) -> Result<Self, ConfigError> {
-        let option = |name: &str| module.and_then(|module| module.options.get(name)?.text());
-        let Some(url) = get(URL).filter(|url| !url.is_empty()) else { return Self::unsigned(module) };
-        if let Some(path) = url.strip_prefix("file:") {
-            return Ok(Self::File(path.strip_prefix("//").unwrap_or(path).into()));
-        }
-        if !["https://", "http://"].iter().any(|scheme| url.starts_with(scheme)) {
-            let reason = format!("'{url}' begins neither with https:// nor with file:");
-            return Err(ConfigError::value(URL, reason));
-        }
-        let find = |keys: [&str; 2], old: &str| {
-            let found = keys.iter().find_map(|key| get(key)).or_else(|| option(old).map(Str::from));
-            found.map(|value| Str::from(value.trim())).filter(|value| !value.is_empty())
+        let settings = Settings { get: &get, module };
+        let handler = settings.class(HANDLER, &HANDLERS)?;
+        let retriever = settings.class(RETRIEVER, &RETRIEVERS)?.filter(|name| *name != RETRIEVERS[0]);
+        let url = match (settings.url(URL)?, handler == Some(UNSECURED_HANDLER)) {
+            (Some(url), false) => url,
+            (Some(_), true) => {
+                let reason =
+                    format!("creates unsecured tokens and would ignore {URL}: remove one of the two keys");
+                return Err(ConfigError::value(HANDLER, reason));
+            }
+            (None, false) if handler.is_some() || retriever.is_some() => {
+                return Err(ConfigError::value(URL, "is missing: set it to the issuer's token endpoint"));
+            }
+            (None, _) => return Self::unsigned(settings),
         };
-        let needed = |keys: [&str; 2], old: &str| {
-            let reason = "is missing, and whoever makes tokens wants it";
-            find(keys, old).ok_or_else(|| ConfigError::value(keys[0], reason))
-        };
-        let id = needed([ID, "sasl.oauthbearer.client.id"], "clientId")?;
-        let secret = needed([SECRET, "sasl.oauthbearer.client.secret"], "clientSecret")?;
-        let scope = find([SCOPE; 2], "scope");
-        let scope = scope.map(|scope| format!("&scope={}", form_encoded(&scope)));
-        let tls = TlsSettings::read(|key| option(key).map(|value| (key.into(), value)));
-        Ok(Self::Server(Box::new(TokenServer {
-            user: (&*STANDARD.encode(format!("{id}:{secret}"))).into(),
-            form: format!("grant_type=client_credentials{}", scope.unwrap_or_default()).into(),
-            tls: tls.map_err(|errors| errors.into_iter().next().expect("one is wrong"))?,
-            url,
-        })))
+        match (file_path(&url), retriever) {
+            (Some(path), None | Some("FileJwtRetriever")) => Ok(Self::File(path.into())),
+            (Some(_), Some(class)) => {
+                Err(ConfigError::value(URL, format!("must be an HTTP URL for {class}")))
+            }
+            (None, Some("FileJwtRetriever")) => {
+                Err(ConfigError::value(URL, "must be a file: URL for FileJwtRetriever"))
+            }
+            (None, retriever) => Self::endpoint(settings, url, retriever == Some("JwtBearerJwtRetriever")),
+        }
     }
 
-    fn unsigned(module: Option<&LoginModule>) -> Result<Self, ConfigError> {
-        let options = module.into_iter().flat_map(|module| &module.options);
-        let claim =
-            |(name, value): (&Str, &Secret)| Some((name.strip_prefix(CLAIM)?.into(), value.text()?.into()));
-        let claims: BTreeMap<Str, Str> = options.filter_map(claim).collect();
-        if !claims.contains_key("sub") {
-            let reason = format!("is missing, and there is no {CLAIM}sub in sasl.jaas.config: who logs in?");
+    fn endpoint(settings: Settings<'_>, url: Str, is_jwt_bearer: bool) -> Result<Self, ConfigError> {
+        let find = |keys: &[&str], option: &str| {
+            keys.iter().find_map(|key| settings.text(key)).or_else(|| settings.option(option).map(Str::from))
+        };
+        let parameter = |name: &str, value: &Option<Str>, kept: &str| {
+            value.as_ref().map(|value| format!("&{name}={}", form_encoded(value, kept))).unwrap_or_default()
+        };
+        let id = find(&[ID, "sasl.oauthbearer.client.id"], "clientId");
+        let secret = find(&[SECRET, "sasl.oauthbearer.client.secret"], "clientSecret");
+        let (scope, tls) = (find(&[SCOPE], "scope"), settings.tls()?);
+        let is_encoded = settings.boolean("sasl.oauthbearer.header.urlencode")?;
+        if is_jwt_bearer
+            || settings.text(assertion::FILE).or_else(|| settings.text(assertion::ISSUER)).is_some()
+        {
+            let scope = parameter("scope", &scope, "");
+            let form = match is_jwt_bearer {
+                true => format!(
+                    "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer{scope}&assertion="
+                ),
+                false => format!(
+                    "grant_type=client_credentials{}{scope}&client_assertion_type=\
+                     urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer&client_assertion=",
+                    parameter("client_id", &id, "")
+                ),
+            };
+            let assertion = Assertion::read(settings)?;
+            return Ok(Self::Assertion(Box::new(AssertionGrant { url, form: form.into(), assertion, tls })));
+        }
+        let needed = |key: &str, value: Option<Str>| {
+            let reason = format!(
+                "is missing: the token endpoint needs a client id and secret, or an assertion ({} or {})",
+                assertion::ISSUER,
+                assertion::FILE
+            );
+            let value = value.ok_or_else(|| ConfigError::value(key, reason))?;
+            Ok::<_, ConfigError>(if is_encoded { form_encoded(&value, "") } else { String::from(&*value) })
+        };
+        let user = format!("{}:{}", needed(ID, id)?, needed(SECRET, secret)?);
+        // Without `header.urlencode` Kafka sends the scope as it is, so a scope that is already encoded has to stay intact.
+        let scope = parameter("scope", &scope, if is_encoded { "" } else { "%+&=" });
+        let form = format!("grant_type=client_credentials{scope}").into();
+        Ok(Self::Server(Box::new(TokenServer { url, user: (&*STANDARD.encode(user)).into(), form, tls })))
+    }
+
+    fn unsigned(settings: Settings<'_>) -> Result<Self, ConfigError> {
+        let claims: BTreeMap<Str, Str> =
+            settings.options(CLAIM).map(|(name, value)| (name.into(), value.into())).collect();
+        let principal = settings.option("unsecuredLoginPrincipalClaimName").unwrap_or("sub");
+        if !claims.contains_key(principal) {
+            let reason = format!(
+                "is missing: set it to the issuer's token endpoint, or set {CLAIM}{principal} in sasl.jaas.config for an \
+                 unsecured token"
+            );
             return Err(ConfigError::value(URL, reason));
         }
         Ok(Self::Unsigned(claims))
     }
 }
 
-/// As forms have it.
-fn form_encoded(text: &str) -> String {
+/// `application/x-www-form-urlencoded`, except for the characters in `kept`.
+#[must_use]
+pub fn form_encoded(text: &str, kept: &str) -> String {
     let mut encoded = String::new();
-    for byte in text.bytes() {
-        match byte {
-            b' ' => encoded.push('+'),
-            b'.' | b'-' | b'*' | b'_' => encoded.push(byte.into()),
-            _ if byte.is_ascii_alphanumeric() => encoded.push(byte.into()),
-            _ => write!(encoded, "%{byte:02X}").expect("it grows"),
-        }
+    for piece in text.split_inclusive(|character| kept.contains(character)) {
+        let plain = piece.trim_end_matches(|character| kept.contains(character));
+        encoded.extend(form_urlencoded::byte_serialize(plain.as_bytes()));
+        encoded.push_str(&piece[plain.len()..]);
     }
     encoded
 }
 
-/// The token in the answer of a server.
+/// The token in a token endpoint's response. Kafka: `JwtResponseParser`.
 #[must_use]
 pub fn token_in(answer: &str) -> Option<Secret> {
-    let answer = Json::parse(answer.trim())?;
-    ["access_token", "id_token"].iter().find_map(|name| answer.text(name)).map(Secret::from)
+    let answer: BTreeMap<String, &serde_json::value::RawValue> =
+        serde_json::from_str(answer.trim_start_matches('\u{feff}')).ok()?;
+    ["access_token", "id_token"].iter().find_map(|name| {
+        let token: String = serde_json::from_str(answer.get(*name)?.get()).ok()?;
+        Some(token.trim()).filter(|token| !token.is_empty()).map(Secret::from)
+    })
 }
 
 /// When a token ends, in milliseconds since 1970. `None` for one that does not say so.
 #[must_use]
 pub fn end_of(token: &Secret) -> Option<i64> {
-    let end = object(token.text()?.split('.').nth(1)?)?.number("exp")?;
-    Some(end.saturating_mul(1000))
+    time_of(token, "exp")
 }
 
-/// A token that nobody signs.
+/// A time claim of a token, in milliseconds since 1970.
+pub(super) fn time_of(token: &Secret, claim: &str) -> Option<i64> {
+    let claims = jose::decode(token.text()?.split('.').nth(1)?);
+    Some(Object::parse(&claims).ok()?.get(claim)?.integer()?.saturating_mul(1000))
+}
+
+/// An unsecured token that lasts an hour.
 #[must_use]
 pub fn unsigned_token(claims: &BTreeMap<Str, Str>, now_ms: i64) -> Secret {
-    let now = now_ms / 1000;
-    let given = claims.iter().filter(|(name, _)| !matches!(&***name, "iat" | "exp"));
-    let mut members: Vec<String> =
-        given.map(|(name, value)| format!("{}:{}", quoted(name), quoted(value))).collect();
-    members.push(format!("\"iat\":{now},\"exp\":{}", now + UNSIGNED_SECONDS));
-    let claims = format!("{{{}}}", members.join(","));
-    let encode = |json: &str| URL_SAFE_NO_PAD.encode(json);
-    (&*format!("{}.{}.", encode("{\"alg\":\"none\"}"), encode(&claims))).into()
-}
-
-fn quoted(text: &str) -> String {
-    let mut quoted = String::from("\"");
-    for letter in text.chars() {
-        match letter {
-            '"' | '\\' => quoted.extend(['\\', letter]),
-            '\0'..' ' => write!(quoted, "\\u{:04x}", u32::from(letter)).expect("it grows"),
-            _ => quoted.push(letter),
-        }
-    }
-    quoted.push('"');
-    quoted
+    TokenOptions::default().unsecured_token(claims, now_ms)
 }
 
 #[cfg(test)]

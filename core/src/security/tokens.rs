@@ -1,20 +1,21 @@
-//! Tokens that say who somebody is, and keys of those who sign them.
+//! Validation of the JWTs that clients present with OAUTHBEARER.
 //!
-//! What a token claims is checked here; whether its signature is right is computed by the driver, which also fetches the keys.
+//! The header and the claims are checked here. The driver fetches the issuer's keys and verifies the signature.
 //!
-//! Source: RFC 7515, 7517, 7519. Kafka: `BrokerJwtValidator`, `OAuthBearerUnsecuredValidatorCallbackHandler`.
+//! Source: RFC 7515, 7519. Kafka: `BrokerJwtValidator` with jose4j's `JwtConsumer`, `OAuthBearerUnsecuredValidatorCallbackHandler`.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use base64::Engine as _;
-use base64::engine::DecodePaddingMode;
-use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 use klamm_wire::{Secret, Str};
 
+use super::jose::{self, Malformed, Object, Value, WrongType, trim};
+use super::oauth_settings::Backoff;
 use crate::config::TlsSettings;
-use crate::json::Json;
 
+pub use super::jwks::{KeyNumbers, PublicKey, read_keys};
 pub use klamm_common::security::tokens::{Algorithm, Claims, Signed};
 
 /// What a listener wants of tokens.
@@ -30,10 +31,12 @@ pub struct TokenRules {
     pub subject_claim: Str,
     /// `sasl.oauthbearer.scope.claim.name`.
     pub scope_claim: Str,
-    /// What an unsigned token has to have in its scope.
+    /// `unsecuredValidatorRequiredScope`: scopes that every token must have.
     pub scope: Vec<Str>,
     /// `sasl.oauthbearer.clock.skew.seconds`: how wrong clocks may be.
     pub skew_ms: i64,
+    /// `sasl.oauthbearer.jwks.endpoint.retry.backoff.ms` and `.max.ms`.
+    pub key_backoff: Backoff,
 }
 
 /// Where keys are, and how long they are believed.
@@ -47,26 +50,7 @@ pub struct KeySource {
     pub tls: Box<TlsSettings>,
 }
 
-/// A key of somebody who signs tokens.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PublicKey {
-    /// Its name.
-    pub id: Option<Str>,
-    /// Its numbers.
-    pub numbers: KeyNumbers,
-}
-
-/// What a key consists of, as big numbers.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum KeyNumbers {
-    /// Modulus and exponent.
-    Rsa(Vec<u8>, Vec<u8>),
-    /// The point on a curve of so many bits, uncompressed.
-    Curve(u16, Vec<u8>),
-}
-
-/// What tokens call it.
-const ALGORITHMS: [(&str, Algorithm); 8] = [
+const ALGORITHMS: [(&str, Algorithm); 13] = [
     ("RS256", Algorithm::Rsa(256)),
     ("RS384", Algorithm::Rsa(384)),
     ("RS512", Algorithm::Rsa(512)),
@@ -75,214 +59,184 @@ const ALGORITHMS: [(&str, Algorithm); 8] = [
     ("PS512", Algorithm::RsaPss(512)),
     ("ES256", Algorithm::Ecdsa(256)),
     ("ES384", Algorithm::Ecdsa(384)),
+    ("ES512", Algorithm::Ecdsa(512)),
+    ("EdDSA", Algorithm::EdDsa),
+    ("HS256", Algorithm::Hmac(256)),
+    ("HS384", Algorithm::Hmac(384)),
+    ("HS512", Algorithm::Hmac(512)),
 ];
 
-/// Without padding, as tokens have it; some write it.
-const BASE64: GeneralPurpose = GeneralPurpose::new(
-    &base64::alphabet::URL_SAFE,
-    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
-);
+const EXPIRED: &str = "the token has expired";
+const NO_EXPIRY: &str = "the token has no exp claim";
+const NO_PRINCIPAL: &str = "the token's principal claim (sub by default) is missing, blank or not a string";
+const EXPIRES_EARLY: &str = "the token expires before its iat or nbf claim";
+const WRONG_SCOPE: &str = "the token's scope claim is blank, has a duplicate, or has the wrong type";
+const WRONG_TIME: &str = "the token's exp, iat or nbf claim is not a number of seconds, or is out of range";
 
-fn decode(text: &str) -> Option<Vec<u8>> {
-    BASE64.decode(text).ok()
-}
-
-pub(super) fn object(part: &str) -> Option<Json> {
-    Json::parse(core::str::from_utf8(&decode(part)?).ok()?).filter(|json| matches!(json, Json::Object(_)))
-}
-
-/// A text, or several.
-fn texts<'a>(json: &'a Json, name: &str) -> Vec<&'a str> {
-    match json.member(name) {
-        Some(Json::Text(text)) => [text.as_str()].into(),
-        Some(Json::List(list)) => {
-            let text = |json: &'a Json| if let Json::Text(text) = json { Some(text.as_str()) } else { None };
-            list.iter().filter_map(text).collect()
-        }
-        _ => Vec::new(),
-    }
+fn parse(part: &[u8]) -> Result<Object<'_>, &'static str> {
+    Object::parse(part).map_err(|malformed| match malformed {
+        Malformed::Syntax => "the token's header or claims are not a valid JSON object",
+        Malformed::Duplicate => "the token has a duplicate claim or header parameter",
+        Malformed::Depth => "the token's JSON is nested more than 1000 levels deep",
+    })
 }
 
 impl TokenRules {
-    /// Reads a token and checks everything but its signature.
-    pub(crate) fn check(&self, now_ms: i64, token: &str) -> Result<Claims, &'static str> {
+    /// Checks everything about a token except its signature.
+    ///
+    /// # Errors
+    /// The reason for the log. It contains nothing from the token.
+    pub fn check(&self, now_ms: i64, token: &str) -> Result<Claims, &'static str> {
         let mut parts = token.split('.');
         let (Some(header), Some(claims), Some(signature), None) =
             (parts.next(), parts.next(), parts.next(), parts.next())
         else {
-            return Err("the token has not three parts");
+            return Err("the token is not a JWT with three parts");
         };
-        let message = &token[..header.len() + 1 + claims.len()];
-        let header = object(header).ok_or("the head of the token cannot be read")?;
-        let claims = object(claims).ok_or("the claims of the token cannot be read")?;
-        let algorithm = header.text("alg").ok_or("the token does not say how it is signed")?;
-        let signed = if self.keys.is_some() {
-            let known = ALGORITHMS.into_iter().find(|(name, _)| *name == algorithm);
-            let (_, algorithm) = known.ok_or("the token is not signed in a way that can be checked")?;
-            let signature = decode(signature).ok_or("the signature of the token cannot be read")?;
-            let key_id = header.text("kid").map(Str::from);
-            Some(Signed {
-                algorithm,
-                key_id,
-                message: message.into(),
-                signature: Secret::from(&signature[..]),
-            })
-        } else if algorithm != "none" || !signature.is_empty() {
-            return Err("the token is signed, and sasl.oauthbearer.jwks.endpoint.url does not say by whom");
-        } else {
-            None
-        };
-        self.check_claims(now_ms, &claims)?;
-        let name = claims.text(&self.subject_claim).map(str::trim).filter(|name| !name.is_empty());
-        let name = name.ok_or("the token does not say whose it is")?.into();
-        let expires_ms = claims.number("exp").ok_or("the token has no end")?.saturating_mul(1000);
-        Ok(Claims { name, expires_ms, signed })
-    }
-
-    fn check_claims(&self, now_ms: i64, claims: &Json) -> Result<(), &'static str> {
-        let at = |name: &str| claims.number(name).map(|seconds| seconds.saturating_mul(1000));
-        if at("exp").is_some_and(|end| now_ms.saturating_sub(self.skew_ms) >= end) {
-            return Err("the token has expired");
-        }
-        if at("nbf").is_some_and(|begin| now_ms.saturating_add(self.skew_ms) < begin) {
-            return Err("the token is not valid yet: is one of the clocks wrong?");
-        }
         if self.keys.is_none() {
-            let scope: Vec<&str> =
-                texts(claims, &self.scope_claim).into_iter().flat_map(str::split_whitespace).collect();
-            let is_there = |wanted: &Str| scope.contains(&&**wanted);
-            return if self.scope.iter().all(is_there) { Ok(()) } else { Err("the token lacks a scope") };
-        }
-        if claims.number("iat").is_none() {
-            return Err("the token does not say when it was made");
-        }
-        if self.issuer.as_deref().is_some_and(|issuer| claims.text("iss") != Some(issuer)) {
-            return Err("the token is from somebody else than sasl.oauthbearer.expected.issuer");
-        }
-        let audiences = texts(claims, "aud");
-        let is_for_us = self.audiences.iter().any(|wanted| audiences.contains(&&**wanted));
-        // Whoever is not expected by name is no audience either, as in Kafka.
-        if !(is_for_us || self.audiences.is_empty() && audiences.is_empty()) {
-            return Err("the token is for none of sasl.oauthbearer.expected.audience");
-        }
-        Ok(())
-    }
-}
-
-/// Reads a set of keys as those publish it who sign tokens. Keys for something else, and of kinds that are not known, are left out.
-///
-/// # Errors
-/// The text is no set of keys.
-pub fn read_keys(text: &str) -> Result<Vec<PublicKey>, &'static str> {
-    let json = Json::parse(text.trim()).ok_or("it is no JSON")?;
-    let Some(Json::List(keys)) = json.member("keys") else { return Err("it has no member `keys`") };
-    let read = |key: &Json| {
-        let number = |name: &str| decode(key.text(name)?);
-        let numbers = match (key.text("kty")?, key.text("crv")) {
-            ("RSA", _) => KeyNumbers::Rsa(number("n")?, number("e")?),
-            ("EC", Some(curve @ ("P-256" | "P-384"))) => {
-                let bits = if curve == "P-256" { 256 } else { 384 };
-                KeyNumbers::Curve(bits, [&[4][..], &number("x")?, &number("y")?].concat())
+            let decode = |part| jose::decode_strict(part).ok_or("the token is not valid base64url");
+            let (header, claims) = (decode(header)?, decode(claims)?);
+            if parse(&header)?.string("alg") != Ok(Some("none".into())) || !signature.is_empty() {
+                return Err(
+                    "the token is not an unsecured one, and sasl.oauthbearer.jwks.endpoint.url is not set",
+                );
             }
-            _ => return None,
+            return self.check_unsecured(now_ms, &parse(&claims)?);
+        }
+        let message = token[..header.len() + 1 + claims.len()].into();
+        let (algorithm, key_id) = check_header(&parse(&jose::decode(header))?)?;
+        let (name, expires_ms) = self.check_claims(now_ms, &parse(&jose::decode(claims))?)?;
+        let signature = Secret::from(&jose::decode(signature)[..]);
+        Ok(Claims { name, expires_ms, signed: Some(Signed { algorithm, key_id, message, signature }) })
+    }
+
+    /// Returns the principal's name and the expiry time in milliseconds.
+    fn check_claims(&self, now_ms: i64, claims: &Object<'_>) -> Result<(Str, i64), &'static str> {
+        let expires_ms = self.check_times(now_ms, claims)?;
+        if ["iss", "sub", "jti"].iter().filter_map(|name| claims.get(name)).any(|value| !value.is_string()) {
+            return Err("the token's iss, sub or jti claim is not a string");
+        }
+        let issuer = claims.get("iss").and_then(Value::string);
+        if self.issuer.as_deref().is_some_and(|expected| issuer.as_deref() != Some(expected)) {
+            return Err("the token's iss claim does not match sasl.oauthbearer.expected.issuer");
+        }
+        self.check_audience(claims.get("aud"))?;
+        let mut scopes = BTreeSet::new();
+        let scope = claims.get(&self.scope_claim);
+        let listed = scope.filter(|scope| scope.is_string()).map(|scope| Vec::from([scope]));
+        for scope in listed.or_else(|| scope?.array()).unwrap_or_default() {
+            let scope = scope.string().ok_or(WRONG_SCOPE)?;
+            if trim(&scope).is_empty() || !scopes.insert(String::from(trim(&scope))) {
+                return Err(WRONG_SCOPE);
+            }
+        }
+        self.check_scopes(&scopes.iter().flat_map(|scope| scope.split(' ')).collect::<Vec<_>>())?;
+        Ok((trim(&self.principal(claims)?).into(), expires_ms))
+    }
+
+    fn check_times(&self, now_ms: i64, claims: &Object<'_>) -> Result<i64, &'static str> {
+        let seconds = |name| claims.get(name).map(|value| value.integer().ok_or(WRONG_TIME)).transpose();
+        let expires = seconds("exp")?.ok_or(NO_EXPIRY)?;
+        let issued = seconds("iat")?.ok_or("the token has no iat claim")?;
+        let not_before = seconds("nbf")?.unwrap_or(i64::MIN);
+        let (now, skew) = (now_ms / 1000, self.skew_ms / 1000);
+        if now.saturating_sub(skew) >= expires {
+            return Err(EXPIRED);
+        }
+        if expires < issued.max(not_before) {
+            return Err(EXPIRES_EARLY);
+        }
+        if now.saturating_add(skew) < not_before {
+            return Err("the token is not valid yet: check the clocks of the broker and the issuer");
+        }
+        expires.checked_mul(1000).filter(|_| issued >= 0).ok_or(WRONG_TIME)
+    }
+
+    fn check_audience(&self, claim: Option<Value<'_>>) -> Result<(), &'static str> {
+        let Some(claim) = claim else {
+            return if self.audiences.is_empty() { Ok(()) } else { Err("the token has no aud claim") };
         };
-        let is_for_signatures = key.text("use").is_none_or(|purpose| purpose == "sig");
-        is_for_signatures.then(|| PublicKey { id: key.text("kid").map(Into::into), numbers })
-    };
-    Ok(keys.iter().filter_map(read).collect())
+        let audiences = claim.array().unwrap_or_else(|| Vec::from([claim]));
+        if !audiences.iter().all(|audience| audience.is_string() || audience.is_null()) {
+            return Err("the token's aud claim is not a string or an array of strings");
+        }
+        if self.audiences.is_empty() {
+            return Err("the token has an aud claim, but sasl.oauthbearer.expected.audience is not set");
+        }
+        let is_expected = |audience: String| self.audiences.iter().any(|expected| **expected == *audience);
+        match audiences.into_iter().filter_map(Value::string).any(is_expected) {
+            true => Ok(()),
+            false => Err("the token's aud claim matches none of sasl.oauthbearer.expected.audience"),
+        }
+    }
+
+    fn check_scopes(&self, scopes: &[&str]) -> Result<(), &'static str> {
+        match self.scope.iter().all(|required| scopes.contains(&&**required)) {
+            true => Ok(()),
+            false => Err("the token lacks a scope of unsecuredValidatorRequiredScope"),
+        }
+    }
+
+    fn principal(&self, claims: &Object<'_>) -> Result<String, &'static str> {
+        let name = claims.get(&self.subject_claim).and_then(Value::string);
+        name.filter(|name| !trim(name).is_empty()).ok_or(NO_PRINCIPAL)
+    }
+
+    /// Kafka's validator of unsecured tokens has rules of its own: times keep their fractions, `nbf` is not checked, the name is not
+    /// trimmed, and a string is one scope even if it contains spaces.
+    fn check_unsecured(&self, now_ms: i64, claims: &Object<'_>) -> Result<Claims, &'static str> {
+        let seconds = |name| claims.member(name).map(|value| value.number().ok_or(WRONG_TIME)).transpose();
+        let expires = seconds("exp")?.ok_or(NO_EXPIRY)?;
+        if now_ms.saturating_sub(self.skew_ms) as f64 >= 1000.0 * expires {
+            return Err(EXPIRED);
+        }
+        match seconds("iat")? {
+            Some(issued) if 1000.0 * issued > now_ms.saturating_add(self.skew_ms) as f64 => {
+                return Err(
+                    "the token was issued in the future: check the clocks of the broker and the client",
+                );
+            }
+            Some(issued) if expires <= issued => return Err(EXPIRES_EARLY),
+            _ => {}
+        }
+        let scopes = match claims.get(&self.scope_claim) {
+            Some(scope) if scope.number().is_some() => return Err(WRONG_SCOPE),
+            Some(scope) => scope.array().unwrap_or_else(|| Vec::from([scope])),
+            None => Vec::new(),
+        };
+        let scopes: Vec<String> = scopes.into_iter().filter_map(Value::string).collect();
+        self.check_scopes(&scopes.iter().map(|scope| trim(scope)).collect::<Vec<_>>())?;
+        let expires_ms = (1000.0 * expires + 0.5) as i64;
+        Ok(Claims { name: self.principal(claims)?.into(), expires_ms, signed: None })
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use alloc::format;
-    use alloc::string::String;
-
-    use super::*;
-
-    const NOW_MS: i64 = 1_700_000_000_000;
-
-    fn token(header: &str, claims: &str) -> String {
-        let signature = if header.contains("none") { "" } else { "c2ln" };
-        format!("{}.{}.{signature}", BASE64.encode(header), BASE64.encode(claims))
-    }
-
-    fn rules() -> TokenRules {
-        TokenRules {
-            keys: Some(KeySource { url: "file:/keys".into(), refresh_ms: 1, tls: Box::default() }),
-            audiences: ["kafka".into(), "klamm".into()].into(),
-            issuer: Some("https://issuer".into()),
-            subject_claim: "sub".into(),
-            scope_claim: "scope".into(),
-            scope: Vec::new(),
-            skew_ms: 30_000,
+/// Returns the algorithm and the key id.
+fn check_header(header: &Object<'_>) -> Result<(Algorithm, Option<Str>), &'static str> {
+    let string =
+        |name| header.string(name).map_err(|WrongType| "a header parameter of the token is not a string");
+    let name = string("alg")?.ok_or("the token's header has no alg")?;
+    let Some((_, algorithm)) = ALGORITHMS.into_iter().find(|(known, _)| *known == name) else {
+        return Err(match &*name {
+            "none" => "the token is not signed",
+            _ => "the token's alg is none of RS*, PS*, ES256, ES384, ES512, EdDSA and HS*",
+        });
+    };
+    // `b64` is the one extension that jose4j knows. An unencoded payload cannot be carried by SASL.
+    if let Some(critical) = header.get("crit") {
+        let is_known = |name: Value<'_>| name.string().as_deref() == Some("b64");
+        if !critical.array().is_some_and(|names| names.into_iter().all(is_known)) {
+            return Err("the token's crit header names an unsupported extension");
         }
     }
-
-    /// Goal: a token counts for whom it is made, for as long as it says, and everything that is wrong has a reason.
-    #[test]
-    fn claims_are_checked() {
-        let header = "{\"alg\":\"RS256\",\"kid\":\"k1\"}";
-        let good = "{\"sub\":\"alice\",\"exp\":1700000100,\"iat\":1700000000,\"iss\":\"https://issuer\",\"aud\":[\"x\",\"klamm\"]}";
-        let claims = rules().check(NOW_MS, &token(header, good)).expect("legal");
-        assert_eq!((&*claims.name, claims.expires_ms), ("alice", 1_700_000_100_000));
-        let signed = claims.signed.expect("it is signed");
-        assert_eq!((signed.algorithm, signed.key_id.as_deref()), (Algorithm::Rsa(256), Some("k1")));
-        assert_eq!(signed.message.len() + 5, token(header, good).len());
-        for (old, new, word) in [
-            ("1700000100", "1699999970", "expired"),
-            ("\"exp\":1700000100,", "", "no end"),
-            ("\"iat\":1700000000,", "", "when it was made"),
-            ("https://issuer", "https://other", "somebody else"),
-            ("klamm", "kafkas", "none of"),
-            ("alice", " ", "whose"),
-            ("\"sub\"", "\"nbf\":1700000031,\"sub\"", "not valid yet"),
-        ] {
-            let reason = rules().check(NOW_MS, &token(header, &good.replace(old, new))).expect_err(word);
-            assert!(reason.contains(word), "{reason}");
-        }
-        for (token, word) in [
-            (token("{\"alg\":\"none\"}", good), "not signed"),
-            (token("{\"alg\":\"HS256\"}", good), "not signed"),
-            (token("{}", good), "how it is signed"),
-            (String::from("a.b"), "three parts"),
-            (String::from("a.b.c.d"), "three parts"),
-            (String::from("!.b.c"), "head"),
-        ] {
-            let reason = rules().check(NOW_MS, &token).expect_err(word);
-            assert!(reason.contains(word), "{reason}");
-        }
-        let anybody = TokenRules { audiences: Vec::new(), issuer: None, ..rules() };
-        assert!(
-            anybody.check(NOW_MS, &token(header, good)).is_err(),
-            "it is for somebody, and nobody is expected"
-        );
-        assert!(anybody.check(NOW_MS, &token(header, &good.replace("aud", "for"))).is_ok());
+    if header.get("b64").is_some_and(|value| value.json() == "false") {
+        return Err("the token has an unencoded payload (b64=false), which is not supported");
     }
-
-    /// Goal: tokens that nobody has signed count only where no keys are named. Source: Kafka's examples.
-    #[test]
-    fn unsigned_tokens_are_for_development() {
-        let open = TokenRules { keys: None, scope: ["kafka".into()].into(), ..rules() };
-        let (none, claims) =
-            ("{\"alg\":\"none\"}", "{\"sub\":\"alice\",\"exp\":1700000100.5,\"scope\":\"a kafka\"}");
-        assert_eq!(open.check(NOW_MS, &token(none, claims)).expect("legal").signed, None);
-        assert!(open.check(NOW_MS, &token(none, &claims.replace("a kafka", "a"))).is_err());
-        assert!(open.check(NOW_MS, &token("{\"alg\":\"RS256\"}", claims)).is_err());
+    let is_jwt = |kind: String| ["jwt", "application/jwt"].iter().any(|jwt| kind.eq_ignore_ascii_case(jwt));
+    if string("cty")?.is_some_and(is_jwt) {
+        return Err("the token is a nested JWT (cty=JWT), which is not supported");
     }
-
-    /// Goal: keys are found among others.
-    #[test]
-    fn keys_are_read() {
-        let text = "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"a\",\"n\":\"AQI\",\"e\":\"AQAB\",\"x5c\":[\"x\"]},
-            {\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"Ag\",\"use\":\"sig\"},
-            {\"kty\":\"oct\",\"k\":\"AQ\"},{\"kty\":\"RSA\",\"use\":\"enc\",\"n\":\"AQ\",\"e\":\"AQ\"}]}";
-        let keys = read_keys(text).expect("legal");
-        assert_eq!(keys.len(), 2);
-        assert_eq!(
-            (keys[0].id.as_deref(), &keys[0].numbers),
-            (Some("a"), &KeyNumbers::Rsa([1, 2].into(), [1, 0, 1].into()))
-        );
-        assert_eq!(keys[1].numbers, KeyNumbers::Curve(256, [4, 1, 2].into()));
-        assert!(read_keys("{}").is_err() && read_keys("<html>").is_err());
-    }
+    string("x5t")?;
+    string("x5t#S256")?;
+    Ok((algorithm, string("kid")?.map(Str::from)))
 }

@@ -68,6 +68,11 @@ pub trait Platform: Clone + Send + Sync + 'static {
     /// Connects to an address.
     fn connect(&self, host: &str, port: u16) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
+    /// Connects to a server that is not a Kafka broker: without the TLS and authentication that a platform may add for brokers.
+    fn connect_plain(&self, host: &str, port: u16) -> impl Future<Output = io::Result<Self::Stream>> + Send {
+        self.connect(host, port)
+    }
+
     /// Runs a task that never blocks.
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static);
 

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use klamm_core::config::{Config, ConfigError, Endpoint, TlsSettings};
+use klamm_core::config::{Config, ConfigError, Endpoint, SaslConfig, TlsSettings};
 use klamm_core::disk::DiskErrorKind;
 use klamm_core::edge::{Input, ListenerKind};
 use klamm_core::event::Reason;
@@ -28,6 +28,7 @@ use crate::pages::Pages;
 use crate::platform::{Files, Platform};
 use crate::pump::{Arrival, Ended, Life, StateMachine};
 use crate::tls::{ListenerTls, NodeTls, PeerTls, tell_end};
+use crate::tokens::{self, OAuth};
 use crate::web::{self, Window};
 use accept::{Acceptor, Named};
 
@@ -102,6 +103,8 @@ pub struct Bound<P: Platform> {
     tls: NodeTls,
     http: web::Listeners<P>,
     pages: Option<Pages>,
+    /// With the settings that it was fetched for, which [`Bound::node`] may change.
+    oauth: (SaslConfig, OAuth),
 }
 
 impl<P: Platform> Bound<P> {
@@ -171,7 +174,9 @@ impl<P: Platform> Bound<P> {
             return Err(StartError::Config(error.to_string()));
         }
         let (http_address, console_address) = (self.http_address(), self.console_address());
-        let Self { platform, config, locks, listeners, addresses, tls, http, pages } = self;
+        let Self { platform, config, locks, listeners, addresses, tls, http, pages, oauth } = self;
+        let oauth = if oauth.0 == config.node.sasl { oauth.1 } else { OAuth::new(&config.node.sasl) };
+        oauth.start(&platform, &config.node.sasl);
         let memory = Arc::new(Memory::new(config.limits.request_bytes));
         let meters = Arc::new(Meters::default());
         let terms = Terms {
@@ -190,7 +195,8 @@ impl<P: Platform> Bound<P> {
             .iter()
             .map(|listener| Named::new(&config.node, &listener.name, &tls, &meters))
             .collect();
-        let at_others = (Logins::new(&config.node, config.seed), PeerTls::new(&config.node, &tls));
+        let at_others =
+            (Logins::new(&config.node, config.seed).with_oauth(oauth), PeerTls::new(&config.node, &tls));
         let machine = machine(config.node, config.seed);
         let (life, _) = watch::channel(Life::Wanted);
         let disk =
@@ -279,10 +285,22 @@ impl Server {
     /// See [`StartError`].
     pub async fn bind<P: Platform>(platform: P, mut config: ServerConfig) -> Result<Bound<P>, StartError> {
         bind::check(&platform, &mut config)?;
+        let oauth = tokens::preflight(&platform, &config.node.sasl).await;
+        let oauth = (config.node.sasl.clone(), oauth.map_err(|error| StartError::Config(error.to_string()))?);
         let locks = bind::lock_directories(&platform, &config.log_dirs)?;
         let (listeners, addresses) = bind::listen(&platform, &mut config).await?;
         let http = web::Listeners::bind(&platform, &config.node).await?;
-        Ok(Bound { platform, config, locks, listeners, addresses, tls: NodeTls::new(), http, pages: None })
+        Ok(Bound {
+            platform,
+            config,
+            locks,
+            listeners,
+            addresses,
+            tls: NodeTls::new(),
+            http,
+            pages: None,
+            oauth,
+        })
     }
 
     /// Waits until it serves. A wait that is given up can be begun again.

@@ -63,6 +63,10 @@ impl<P: Platform> Platform for OverTls<P> {
         }
     }
 
+    async fn connect_plain(&self, host: &str, port: u16) -> io::Result<Self::Stream> {
+        self.platform.connect_plain(host, port).await.map(Secured::Plain)
+    }
+
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.platform.spawn(task);
     }

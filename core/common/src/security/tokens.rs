@@ -20,8 +20,12 @@ pub enum Algorithm {
     Rsa(u16),
     /// RSA with PSS.
     RsaPss(u16),
-    /// The curve P-256 or P-384.
+    /// ECDSA with so many bits of SHA-2, on the curve P-256, P-384 or P-521.
     Ecdsa(u16),
+    /// Ed25519 or Ed448, depending on the key.
+    EdDsa,
+    /// HMAC with so many bits of SHA-2.
+    Hmac(u16),
 }
 
 /// What has to be computed of a token.

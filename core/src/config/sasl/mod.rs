@@ -1,10 +1,10 @@
 //! Who may log in, and how this node logs in at others: `sasl.*`, and the JAAS texts of listeners.
 
+mod oauth;
 mod own;
 #[cfg(test)]
 mod tests;
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -15,14 +15,15 @@ use klamm_wire::{Secret, Str};
 use super::Config;
 use super::key::ConfigError;
 use super::known_keys::known_key;
-use super::tls::TlsSettings;
 use crate::edge::ListenerKind;
 use crate::security::jaas::{self, LoginModule};
 use crate::security::kerberos::{KerberosNames, KerberosRules};
+use crate::security::oauth_settings;
 use crate::security::sasl::{Credentials, Mechanism};
 use crate::security::ticket_source::{self, TicketSource};
-use crate::security::token_source::{self, TokenSource};
-use crate::security::tokens::{KeySource, TokenRules};
+use crate::security::token_options::TokenOptions;
+use crate::security::token_source::TokenSource;
+use crate::security::tokens::TokenRules;
 
 const DELAY: &str = "connection.failed.authentication.delay.ms";
 const REAUTH: &str = "connections.max.reauth.ms";
@@ -33,38 +34,13 @@ const WITH_CONTROLLERS: &str = "sasl.mechanism.controller.protocol";
 const RECEIVE: &str = "sasl.server.max.receive.size";
 const HANDLER: &str = "sasl.server.callback.handler.class";
 const LOGIN_HANDLER: &str = "sasl.login.callback.handler.class";
-const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
-const KEYS_REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
-const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
-const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
-const SCOPE_CLAIM: &str = "sasl.oauthbearer.scope.claim.name";
-const SUBJECT_CLAIM: &str = "sasl.oauthbearer.sub.claim.name";
-const SKEW: &str = "sasl.oauthbearer.clock.skew.seconds";
 const LOCAL_RULES: &str = "sasl.kerberos.principal.to.local.rules";
 
 const NO_CLASS: &str = "no Java class is loaded that could decide who is let in, or log in";
 
 /// Keys that may stand behind the names of a listener and of a mechanism.
-const OF_ONE: [&str; 18] = [
-    AUDIENCE,
-    ENABLED,
-    HANDLER,
-    ISSUER,
-    JAAS,
-    KEYS_REFRESH,
-    KEYS_URL,
-    LOCAL_RULES,
-    LOGIN_HANDLER,
-    REAUTH,
-    SCOPE_CLAIM,
-    SKEW,
-    SUBJECT_CLAIM,
-    ticket_source::SERVICE,
-    token_source::URL,
-    token_source::ID,
-    token_source::SECRET,
-    token_source::SCOPE,
-];
+const OF_ONE: [&str; 7] =
+    [ENABLED, HANDLER, JAAS, LOCAL_RULES, LOGIN_HANDLER, REAUTH, ticket_source::SERVICE];
 
 /// Kafka's classes that check signed tokens: since 4.0, and before.
 const TOKEN_HANDLERS: [&str; 2] = [
@@ -89,6 +65,8 @@ pub struct SaslConfig {
     pub at_controllers: Option<Credentials>,
     /// Where the passwords come from with which this node logs in there, if they are tokens.
     pub token_sources: BTreeMap<ListenerKind, TokenSource>,
+    /// How those tokens are requested and refreshed; the defaults where there is no entry.
+    pub token_options: BTreeMap<ListenerKind, TokenOptions>,
     /// Where the tickets come from with which this node logs in there, if it does so by Kerberos.
     pub ticket_sources: BTreeMap<ListenerKind, TicketSource>,
     /// `connection.failed.authentication.delay.ms`: so long a failed login waits for its answer.
@@ -117,6 +95,7 @@ impl Default for SaslConfig {
             at_brokers: None,
             at_controllers: None,
             token_sources: BTreeMap::new(),
+            token_options: BTreeMap::new(),
             ticket_sources: BTreeMap::new(),
             failed_delay_ms: 100,
             receive_max_bytes: 512 << 10,
@@ -142,7 +121,7 @@ pub(super) fn reads(name: &str) -> bool {
             name.strip_prefix(&*mechanism.name().to_ascii_lowercase())
                 .is_some_and(|rest| rest.starts_with('.'))
         });
-    is_for_one && OF_ONE.iter().any(|key| name.ends_with(&format!(".{key}")))
+    is_for_one && OF_ONE.iter().chain(&oauth_settings::KEYS).any(|key| name.ends_with(&format!(".{key}")))
 }
 
 /// Reads all of it, once it is known what the listeners speak.
@@ -181,7 +160,10 @@ pub(super) fn read(given: &BTreeMap<Str, Str>, config: &mut Config) -> Vec<Confi
         }
         match credentials.as_ref().map(|credentials| credentials.mechanism) {
             Some(Mechanism::OAuthBearer) => {
-                sasl.token_sources.extend(reader.token_source(&listener).map(|source| (kind, source)));
+                if let Some((source, options)) = reader.token_source(&listener) {
+                    sasl.token_sources.insert(kind, source);
+                    sasl.token_options.insert(kind, options);
+                }
             }
             Some(Mechanism::Gssapi) => {
                 sasl.ticket_sources.extend(reader.ticket_source(&listener).map(|source| (kind, source)));
@@ -321,71 +303,6 @@ impl Reader<'_> {
                 self.refuse(&name, reason);
                 None
             }
-        }
-    }
-
-    /// Which tokens count. Without keys for signed ones these are those that nobody has signed, as in Kafka.
-    fn tokens(&mut self, listener: &str, module: Option<&LoginModule>, wants_keys: bool) -> TokenRules {
-        let get = |reader: &Self, key: &str| {
-            let found = reader.find(&keys_of(listener, Mechanism::OAuthBearer, key, true));
-            found.filter(|(_, text)| !text.trim().is_empty())
-        };
-        let text = |reader: &Self, key: &str| get(reader, key).map(|(_, text)| text);
-        let mut number = |key: &str, default: i64| {
-            let given = get(self, key);
-            given.and_then(|(name, text)| self.parse(&name, &text, 0)).unwrap_or(default)
-        };
-        let (skew_ms, refresh_ms) = (number(SKEW, 30).saturating_mul(1000), number(KEYS_REFRESH, 3_600_000));
-        let keys = get(self, KEYS_URL);
-        if let Some((name, url)) = &keys
-            && !["https://", "http://", "file:"].iter().any(|scheme| url.starts_with(scheme))
-        {
-            self.refuse(name, format!("'{url}' begins neither with https:// nor with file:"));
-        } else if keys.is_none() && wants_keys {
-            self.refuse(KEYS_URL, "is missing: with which keys are tokens signed?");
-        }
-        let tls = TlsSettings::read(|key| {
-            let value = module?.options.get(key)?;
-            Some((key.into(), value.text()?))
-        });
-        let tls = tls.unwrap_or_else(|wrong| {
-            self.errors.extend(wrong);
-            TlsSettings::default()
-        });
-        // For tokens that nobody has signed.
-        let option = |name: &str| {
-            let value = module?.options.get(&*format!("unsecuredValidator{name}"))?;
-            value.text().filter(|value| !value.trim().is_empty()).map(Str::from)
-        };
-        let (claims, skew) = match keys {
-            Some(_) => ([text(self, SUBJECT_CLAIM), text(self, SCOPE_CLAIM)], None),
-            None => {
-                ([option("PrincipalClaimName"), option("ScopeClaimName")], option("AllowableClockSkewMs"))
-            }
-        };
-        let [subject_claim, scope_claim] = claims;
-        let split = |text: &str| {
-            text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(Str::from).collect()
-        };
-        TokenRules {
-            audiences: text(self, AUDIENCE).map(|text| split(&text)).unwrap_or_default(),
-            issuer: text(self, ISSUER),
-            subject_claim: subject_claim.unwrap_or_else(|| "sub".into()),
-            scope_claim: scope_claim.unwrap_or_else(|| "scope".into()),
-            scope: option("RequiredScope")
-                .iter()
-                .flat_map(|text| text.split_whitespace())
-                .map(Str::from)
-                .collect(),
-            skew_ms: match (&keys, skew) {
-                (Some(_), _) => skew_ms,
-                (None, skew) => skew.and_then(|skew| skew.parse().ok()).unwrap_or_default(),
-            },
-            keys: keys.map(|(_, url)| KeySource {
-                url,
-                refresh_ms: refresh_ms.unsigned_abs(),
-                tls: Box::new(tls),
-            }),
         }
     }
 

@@ -7,7 +7,6 @@ use klamm_wire::Secret;
 use super::{JAAS, Reader, choice, keys_of};
 use crate::security::sasl::{Credentials, Mechanism};
 use crate::security::ticket_source::TicketSource;
-use crate::security::token_source::TokenSource;
 
 impl Reader<'_> {
     /// How this node logs in at such a listener of others.
@@ -51,17 +50,6 @@ impl Reader<'_> {
                 None
             }
         }
-    }
-
-    /// Where the tokens are with which this node logs in at such a listener of others.
-    pub(super) fn token_source(&mut self, listener: &str) -> Option<TokenSource> {
-        let module = self.module(listener, Mechanism::OAuthBearer, false);
-        let get = |key: &str| {
-            let found = self.find(&keys_of(listener, Mechanism::OAuthBearer, key, true));
-            found.map(|(_, text)| text)
-        };
-        let source = TokenSource::read(get, module.as_ref().map(|(_, module)| module));
-        source.map_err(|error| self.errors.push(error)).ok()
     }
 
     /// Where the tickets are with which this node logs in at such a listener of others.

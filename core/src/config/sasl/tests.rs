@@ -1,6 +1,7 @@
 use super::*;
 use crate::config::Settings;
 use crate::security::sasl::Scram;
+use crate::security::token_source;
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" \
                      password=\"admin-secret\" user_admin=\"admin-secret\" user_alice=\"alice-secret\";";
@@ -49,9 +50,9 @@ fn tokens_have_rules() {
     };
     let signed = tokens(&[
         ("listener.name.in.oauthbearer.sasl.server.callback.handler.class", TOKEN_HANDLERS[0]),
-        (KEYS_URL, "https://issuer/keys"),
+        (oauth_settings::JWKS_URL, "https://issuer/keys"),
         ("listener.name.in.sasl.oauthbearer.expected.audience", "a, b"),
-        (SKEW, "5"),
+        ("sasl.oauthbearer.clock.skew.seconds", "5"),
     ])
     .expect("legal");
     assert_eq!(&*signed.keys.expect("keys").url, "https://issuer/keys");
@@ -65,7 +66,7 @@ fn tokens_have_rules() {
             "missing",
         ),
         (&[("listener.name.in.oauthbearer.sasl.server.callback.handler.class", "org.example.Mine")], "Java"),
-        (&[(KEYS_URL, "ftp://keys")], "https"),
+        (&[(oauth_settings::JWKS_URL, "ftp://keys")], "https"),
     ] {
         let errors = tokens(lines).expect_err(word);
         assert!(errors[0].reason.contains(word), "{errors:?}");
@@ -140,7 +141,11 @@ fn what_cannot_be_honoured_is_refused() {
             "listener.name.in.gssapi.sasl.jaas.config",
             "keyTab",
         ),
-        (&[(ENABLED, "SCRAM-SHA-256"), (BETWEEN_BROKERS, "OAUTHBEARER")], token_source::URL, "who logs in"),
+        (
+            &[(ENABLED, "SCRAM-SHA-256"), (BETWEEN_BROKERS, "OAUTHBEARER")],
+            token_source::URL,
+            "token endpoint",
+        ),
         (&[(ENABLED, "SCRAM-SHA-256"), (DELAY, "soon")], DELAY, "no whole number"),
         (
             &[(ENABLED, "SCRAM-SHA-256"), ("sasl.server.callback.handler.class", "org.example.Mine")],

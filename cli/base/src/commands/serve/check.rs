@@ -48,6 +48,7 @@ pub(super) fn check(properties: &Properties, context: &Context) -> Outcome {
         }
     }
     errors.extend(kerberos::check(&settings.config.sasl).err());
+    errors.extend(klamm_net::tokens::preflight_blocking(&settings.config.sasl).err());
     errors.extend(klamm_net::pages::preflight(&settings.config).err());
     let rows = rows(properties, &settings, &errors);
     if context.is_json() {

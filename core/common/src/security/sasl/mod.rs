@@ -17,6 +17,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::rng::Rng;
 
+pub use bearer::{is_bearer_token, is_extension};
 pub use client::{
     AUTHENTICATE_VERSION, Credentials, HANDSHAKE_VERSION, Login, LoginError, Next, SaltedPasswords,
     renew_after_ms,
