@@ -1,6 +1,6 @@
 //! Files, as the disk executor needs them: positional, blocking, with the syncs spelled out.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
@@ -10,7 +10,6 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use bytes::{Buf as _, Bytes};
 use klamm_core::disk::DirEntry;
-use rustix::fs::FlockOperation;
 
 /// A file system.
 pub trait Files: Clone + Send + Sync + 'static {
@@ -168,18 +167,7 @@ impl Files for StdFiles {
 
     fn lock(&self, path: &Path) -> io::Result<Option<File>> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        // Two kinds of lock: the first keeps out another server in this process, too; the second is the one
-        // that Java takes, so that Kafka and Klamm never share a directory.
-        match file.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Ok(None),
-            Err(TryLockError::Error(error)) => return Err(error),
-        }
-        match rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(file)),
-            Err(rustix::io::Errno::AGAIN | rustix::io::Errno::ACCESS) => Ok(None),
-            Err(error) => Err(error.into()),
-        }
+        Ok(super::directory_lock::acquire(&file)?.then_some(file))
     }
 
     fn space(&self, directory: &Path) -> (i64, i64) {

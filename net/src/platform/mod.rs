@@ -6,6 +6,7 @@
 //! Signals are not here: they are for a process, and a server is a part of one that is told what to do by calls. Encryption
 //! is a stream around a [`Platform::Stream`], which any platform can have: [`crate::tls`].
 
+mod directory_lock;
 mod files;
 mod lock;
 mod tokio;
