@@ -1,5 +1,7 @@
 //! What a client is told by a properties file or by `key=value` on the command line, with the names of Kafka's Java clients.
 
+mod security;
+
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -9,7 +11,6 @@ use klamm_core::client::consumer::{Assignor, ConsumerConfig, GroupConfig, Isolat
 use klamm_core::client::producer::{Acks, ProducerConfig};
 use klamm_core::config::{SecurityProtocol, TlsSettings, parse_boolean};
 use klamm_core::security::delegation::TOKEN_AUTH;
-use klamm_core::security::jaas::{self, LoginModule};
 use klamm_core::security::sasl::{Credentials, Mechanism};
 use klamm_core::security::ticket_source::TicketSource;
 use klamm_net::bearer::Bearer;
@@ -20,7 +21,6 @@ use klamm_wire::batch::Codec;
 use klamm_wire::{Secret, Str};
 
 use crate::exit::{Exit, Failure};
-use crate::logging::say;
 use crate::properties::Properties;
 use crate::tokens::{self, Tokens};
 
@@ -151,14 +151,12 @@ impl ClientProperties {
         let mut pairs: Vec<(String, String)> = Vec::new();
         if let Some(file) = file {
             let properties = Properties::read(file)?;
+            crate::secrets::check_swallowed(&properties)?;
             pairs.extend(properties.pairs().map(|(key, value)| (key.to_owned(), value.to_owned())));
         }
         pairs.extend(more.iter().map(|(key, value)| (key.trim().to_owned(), value.trim().to_owned())));
-        for (key, _) in pairs.iter().filter(|(key, _)| !Self::knows(key)) {
-            say(&format!("{key} is no setting of a client and changes nothing"));
-        }
         let properties = Self { pairs, tokens: Tokens::default() };
-        properties.security_protocol().map(|_| properties)
+        properties.audit().map(|()| properties)
     }
 
     /// Whether Kafka's clients have this key.
@@ -185,11 +183,6 @@ impl ClientProperties {
             None => format!("there are {names}"),
         };
         Err(wrong("sasl.mechanism", text, &expected))
-    }
-
-    fn module(&self) -> Result<Option<LoginModule>, Failure> {
-        let refuse = |why| Failure::new(Exit::Usage, "sasl.jaas.config cannot be used", why);
-        self.get("sasl.jaas.config").map(jaas::parse).transpose().map_err(refuse)
     }
 
     /// Where the tokens come from that the client logs in with, if it does so with tokens.

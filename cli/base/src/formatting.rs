@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use klamm_core::config::Config;
-use klamm_core::format::{self, InitialVoters};
+use klamm_core::format::{self, InitialVoter, InitialVoters};
 use klamm_core::types::BrokerId;
 use klamm_wire::{ClusterId, Uuid};
 
@@ -33,6 +33,26 @@ pub fn draw_uuid() -> Uuid {
 /// Whether a directory says whose it is.
 pub fn is_formatted(directory: &Path) -> bool {
     directory.join(META_PROPERTIES).exists()
+}
+
+/// Whether no node has used or formatted any of these directories.
+pub fn are_new(directories: &[PathBuf]) -> bool {
+    directories
+        .iter()
+        .all(|directory| !is_formatted(directory) && !directory.join("__cluster_metadata-0").exists())
+}
+
+/// Reads `id@host:port:directory-id`.
+pub fn parse_voter(text: &str) -> Option<InitialVoter> {
+    let (id, rest) = text.trim().split_once('@')?;
+    let (rest, directory) = rest.rsplit_once(':')?;
+    let (host, port) = rest.rsplit_once(':')?;
+    let host = host.strip_prefix('[').map_or(Some(host), |inner| inner.strip_suffix(']'))?;
+    Some(InitialVoter {
+        id: id.parse().ok().filter(|id| *id >= 0)?,
+        directory_id: Uuid::from_base64(directory)?,
+        address: klamm_core::edge::Address { host: host.into(), port: port.parse().ok()? },
+    })
 }
 
 /// The cluster and the node that a directory belongs to, and its own id.

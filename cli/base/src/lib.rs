@@ -15,6 +15,8 @@ pub mod formatting;
 pub mod groups;
 pub mod hanging;
 pub mod health;
+pub mod jaas;
+pub mod java_options;
 pub mod logging;
 mod names;
 mod offline;

@@ -65,6 +65,11 @@ impl Properties {
         Ok(Self { name, entries })
     }
 
+    /// Adds a key that overrides the others. Variables in its value are not resolved.
+    pub(crate) fn push(&mut self, key: String, value: String) {
+        self.entries.push(Property { key, value, line: 0 });
+    }
+
     /// How the file is called in messages.
     pub fn name(&self) -> &str {
         &self.name

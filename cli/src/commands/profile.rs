@@ -163,7 +163,10 @@ fn show(context: &Context, file: &Path) -> Outcome {
     let entries = Properties::parse(file)?;
     let shown = entries.iter().map(|entry| {
         let is_known = ClientProperties::knows(&entry.key);
-        (secrets::shown_key(&entry.key, is_known), secrets::shown_value(&entry.key, &entry.value, is_known))
+        (
+            secrets::shown_key(&entry.key, &entry.value, is_known),
+            secrets::shown_value(&entry.key, &entry.value, is_known),
+        )
     });
     if context.is_json() {
         let settings: Map<String, Value> = shown.map(|(key, value)| (key, value.into())).collect();

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use klamm_cli_base::commands::recover_quorum::RecoverQuorum;
-use klamm_cli_base::formatting::{BeginningFile, draw_uuid, is_formatted, owner, prepare};
+use klamm_cli_base::formatting::{BeginningFile, draw_uuid, is_formatted, owner, parse_voter, prepare};
 use klamm_core::config::{Config, Settings};
-use klamm_core::format::{self, InitialVoter, InitialVoters};
-use klamm_wire::{ClusterId, Uuid};
+use klamm_core::format::{self, InitialVoters};
+use klamm_wire::ClusterId;
 use serde_json::json;
 
 use super::certificates::Certificates;
@@ -245,22 +245,8 @@ impl Format {
     }
 }
 
-/// Reads `id@host:port:directory-id`.
-fn parse_voter(text: &str) -> Option<InitialVoter> {
-    let (id, rest) = text.trim().split_once('@')?;
-    let (rest, directory) = rest.rsplit_once(':')?;
-    let (host, port) = rest.rsplit_once(':')?;
-    let host = host.strip_prefix('[').map_or(Some(host), |inner| inner.strip_suffix(']'))?;
-    Some(InitialVoter {
-        id: id.parse().ok().filter(|id| *id >= 0)?,
-        directory_id: Uuid::from_base64(directory)?,
-        address: klamm_core::edge::Address { host: host.into(), port: port.parse().ok()? },
-    })
-}
-
 fn settings(file: &Path) -> Result<Settings, Failure> {
-    let mut settings = Settings::from_properties(Config::default(), properties::pairs(file)?)
-        .map_err(|errors| properties::wrong(&file.display().to_string(), &errors))?;
+    let mut settings = properties::placement(file)?;
     machine::name_listeners(&mut settings);
     Ok(settings)
 }

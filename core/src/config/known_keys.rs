@@ -633,7 +633,7 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         Read("The largest request of who has not logged in."),
     ),
     fixed("security.inter.broker.protocol", String, "PLAINTEXT", Read("The protocol between brokers.")),
-    fixed("security.providers", String, "null", Ignored(RUSTLS)),
+    fixed("security.providers", String, "null", Refused("Klamm cannot load Java security providers")),
     fixed("server.max.startup.time.ms", Long, "9223372036854775807", Ignored(INTERNAL)),
     fixed("share.coordinator.append.linger.ms", Int, "-1", Ignored(LINGER)),
     live("share.coordinator.cached.buffer.max.bytes", Int, "1048588", Ignored(NO_BUFFERS)),

@@ -1,6 +1,7 @@
 //! Configuration: Kafka's names and defaults, typed.
 
 mod alter;
+mod audit;
 mod broker_keys;
 mod delegation;
 mod describe;
@@ -43,6 +44,7 @@ pub(crate) use alter::{
     DIRECTORY_RATE, FOLLOWER_RATE, LEADER_RATE, Operation, alter_list, check_broker, check_broker_alterable,
     check_together, check_topic,
 };
+pub use audit::{is_broker_key, is_security_key};
 pub use delegation::DelegationConfig;
 pub(crate) use describe::{Entry, Source, describe_broker, describe_topic};
 pub use driver::{DriverSettings, LogFormat, LogSettings};

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use klamm_wire::Str;
 
 use super::Config;
+use super::audit::audit;
 use super::broker_keys::broker_key;
 use super::delegation;
 use super::driver::DriverSettings;
@@ -89,11 +90,11 @@ impl Settings {
         let log_dirs = reader.log_dirs();
         reader.contradictions();
         let tls = reader.tls();
-        let Reader { given, mut config, without_effect, unknown, without_host, warnings, errors, .. } =
+        let Reader { given, mut config, without_effect, unknown, without_host, warnings, mut errors, .. } =
             reader;
         config.flush_policy = config.topic.flush_policy;
-        config.given = given.into_iter().filter_map(told).collect();
-        let settings = Self {
+        config.given = given.clone().into_iter().filter_map(told).collect();
+        let mut settings = Self {
             config,
             listeners,
             without_host,
@@ -104,6 +105,7 @@ impl Settings {
             unknown,
             warnings,
         };
+        audit(&given, &mut settings, &mut errors);
         (settings, errors)
     }
 

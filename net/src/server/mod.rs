@@ -365,6 +365,15 @@ impl Server {
         self.life.send_if_modified(|life| std::mem::replace(life, Life::Paused) == Life::Wanted);
     }
 
+    /// Whether the node serves clients now, as `/readyz` reports it.
+    ///
+    /// # Errors
+    /// The reason why not.
+    pub async fn readiness<P: Platform>(&self, platform: P) -> Result<(), String> {
+        let readiness = Window::new(platform, &self.inputs).look(|node| node.readiness()).await;
+        readiness.unwrap_or_else(|| Err("the node does not respond".to_owned()))
+    }
+
     /// Ends a pause.
     pub fn resume(&self) {
         self.life.send_if_modified(|life| std::mem::replace(life, Life::Wanted) == Life::Paused);

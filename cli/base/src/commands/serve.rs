@@ -1,18 +1,22 @@
 //! `klamm serve`: a broker until it is told to stop.
 
+mod bitnami;
 mod check;
 mod environment;
+mod first_start;
 mod login_file;
 pub mod machine;
 mod nodes;
 mod panel;
 pub mod properties;
 pub mod signals;
+mod sources;
+mod supervisor;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -27,6 +31,8 @@ use klamm_net::pages::Pages;
 use klamm_net::{Ended, Limits, Server, ServerConfig, StartError, TokioPlatform};
 use klamm_wire::Str;
 
+use self::first_start::FirstStart;
+use self::sources::{Request, Sources};
 use crate::console;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -39,6 +45,8 @@ pub const DIRECTORY: &str = "klamm-data";
 const HTTP_PORT: u16 = 9404;
 /// A node that waits so long for others says whom it waits for.
 const SILENCE: Duration = Duration::from_secs(3);
+/// What Testcontainers and other scripts for Kafka's images wait for in the log.
+const KAFKA_READY_LINE: &str = "Transitioning from RECOVERY to RUNNING: Kafka Server started";
 
 /// Starts a broker that is a whole cluster by itself, several of them, or the node that a file describes. Data
 /// directories need no preparation.
@@ -54,6 +62,9 @@ pub struct Serve {
     /// Say what each line of the configuration comes to and where that differs from Kafka, and start nothing
     #[arg(long, conflicts_with_all = ["nodes", "listen", "data", "flush"])]
     check: bool,
+    /// Ask the running node whether it is ready, through the socket that KLAMM_HEALTH_SOCKET names; for container health checks
+    #[arg(long, conflicts_with_all = ["config", "config_from_env", "check", "nodes", "listen", "data", "flush"])]
+    health: bool,
     /// So many nodes in this process: a cluster for development. They listen at the ports that follow one another, first
     /// for clients, then for each other
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=9))]
@@ -97,6 +108,7 @@ impl Serve {
             config: Some(config),
             config_from_env: false,
             check: false,
+            health: false,
             nodes: None,
             listen: None,
             data: None,
@@ -111,20 +123,26 @@ impl Serve {
     /// The sentence for stderr and the exit code.
     pub fn run(self, context: &Context) -> Outcome {
         self.log_format().into_iter().for_each(logging::speak);
-        let properties = properties::gather(self.config.as_deref(), self.config_from_env)?;
-        if self.check {
-            return check::check(&properties, context);
+        if self.health {
+            return supervisor::check_health();
         }
+        let mut sources = self.sources()?;
+        let first_start = sources.first_start.take();
+        if self.check {
+            return check::check(&sources, context);
+        }
+        let properties = sources.properties.clone();
         let mut settings = self.settings(&properties)?;
-        self.begin_log(&mut settings, context)?;
+        self.begin_log(&mut settings, &sources, context)?;
         let runtime = runtime(&settings.driver, self.nodes);
         let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
         let outcome = match self.nodes {
             Some(nodes) => runtime.block_on(nodes::serve(self.cluster_config(settings, nodes)?, context)),
             None => {
                 let variables = properties.entries().iter().filter(|entry| entry.line == 0).count();
+                let variables = self.config_from_env.then(|| variables - sources.from_jaas_file);
                 let tls = std::mem::take(&mut settings.tls);
-                runtime.block_on(serve(self.server_config(settings)?, &tls, variables, context))
+                runtime.block_on(serve(self.server_config(settings, first_start)?, &tls, variables, context))
             }
         };
         // Connections that are still open end with the process.
@@ -132,13 +150,23 @@ impl Serve {
         outcome
     }
 
+    fn sources(&self) -> Result<Sources, Failure> {
+        Sources::gather(Request {
+            file: self.config.as_deref(),
+            with_environment: self.config_from_env,
+            variables: environment::variables(),
+            options: klamm_net::java::server_options(),
+            root: Path::new("/"),
+        })
+    }
+
     /// Has the log go where it was configured to go, from its first line on.
-    fn begin_log(&self, settings: &mut Settings, context: &Context) -> Outcome {
+    fn begin_log(&self, settings: &mut Settings, sources: &Sources, context: &Context) -> Outcome {
         logging::configure(&settings.driver.log, self.log_format())?;
         if self.nodes.is_none() {
             logging::name_node(settings.config.node_id);
         }
-        properties::log(settings);
+        properties::log(settings, sources);
         settings.config.log_level = logging::level(context);
         Ok(())
     }
@@ -184,7 +212,11 @@ impl Serve {
         Address { host: "127.0.0.1".into(), port: if is_any { 0 } else { HTTP_PORT } }
     }
 
-    fn server_config(&self, mut settings: Settings) -> Result<ServerConfig, Failure> {
+    fn server_config(
+        &self,
+        mut settings: Settings,
+        first_start: Option<FirstStart>,
+    ) -> Result<ServerConfig, Failure> {
         if let Some(listen) = &self.listen {
             let (host, port) = address(listen)?;
             if settings.listeners.len() > 1 {
@@ -214,6 +246,11 @@ impl Serve {
                 return Err(Failure::new(Exit::Failure, "cannot start", why)
                     .next(format!("add --nodes {nodes}, or choose another directory with --data")));
             }
+        }
+        if let Some(first_start) = first_start {
+            let is_alone = settings.config.quorum_voters.is_empty()
+                && machine::asks_itself(&settings.config, &settings.listeners);
+            first_start.apply(&mut settings.config, &log_dirs, is_alone)?;
         }
         machine::begin_quorum(&settings, &log_dirs)?;
         Ok(ServerConfig {
@@ -288,15 +325,15 @@ fn limits(driver: &DriverSettings, nodes: usize) -> Limits {
 async fn serve(
     config: ServerConfig,
     tls: &BTreeMap<Str, TlsSettings>,
-    variables: usize,
+    variables: Option<usize>,
     context: &Context,
 ) -> Outcome {
     let mut signals = signals::Signals::new()
         .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
-    let panel = panel::Panel::new(&config, variables);
+    let panel = panel::Panel::new(&config, variables.unwrap_or_default());
     let clients = config.node.listeners.iter().position(|at| !config.node.is_controller_listener(&at.name));
     let log_dirs = config.log_dirs.clone();
-    let waits_for = waits_for(&config.node);
+    let waits_for = waits_for(&config.node, &log_dirs);
     let (pages, web) = (pages(&config.node), panel::Web::new(&config.node));
     let mut bound = Server::bind(TokioPlatform::current(), config).await.map_err(|error| told(&error))?;
     pages.into_iter().for_each(|pages| bound.serve_pages(pages));
@@ -311,6 +348,7 @@ async fn serve(
         () = say_after(SILENCE, &waits_for) => unreachable!("it has nothing to say but once"),
     };
     if is_ready {
+        let health = supervisor::HealthSocket::open();
         match (panel, clients) {
             (Some(panel), Some(clients)) => panel.print(
                 server.addresses()[clients],
@@ -320,15 +358,21 @@ async fn serve(
             ),
             _ => panel::controller(server.addresses()[0], web, server.http_address(), context),
         }
+        if variables.is_some() {
+            say(KAFKA_READY_LINE);
+        }
+        supervisor::notify("READY=1\nSTATUS=ready");
         tokio::select! {
             ended = server.ended() => return outcome(ended, &log_dirs),
+            () = health.answer(&server) => {}
             () = signals.next() => {}
         }
     }
+    supervisor::notify("STOPPING=1");
     say("stopping in order; press Ctrl-C again to stop at once");
     tokio::select! {
         ended = server.shutdown() => outcome(ended, &log_dirs),
-        () = signals.next() => {
+        () = signals.next_urgent() => {
             let why = "the stop was cut short";
             Err(Failure::new(Exit::Interrupted, "stopped at once", why).next("the next start recovers the logs"))
         }
@@ -341,13 +385,18 @@ fn pages(node: &Config) -> Option<Pages> {
 }
 
 /// Whom a node cannot do without, in words; empty for one that is alone.
-fn waits_for(node: &Config) -> String {
+fn waits_for(node: &Config, log_dirs: &[PathBuf]) -> String {
     let voters: Vec<String> =
         node.quorum_voters.iter().map(|voter| format!("{}@{}", voter.id, voter.address)).collect();
     let servers: Vec<String> = node.quorum_bootstrap_servers.iter().map(ToString::to_string).collect();
     match (node.is_own_quorum(), voters.is_empty()) {
         (true, _) => String::new(),
         (false, false) => format!("a majority of the voters {}", voters.join(", ")),
+        (false, true) if node.roles.controller && !machine::has_metadata(log_dirs) => format!(
+            "the quorum behind {}. If this is a new cluster, its first controllers must be formatted with --standalone or \
+             --initial-controllers: use `klamm storage format`, or STORAGE_FORMAT_ARGS in a container, on empty data directories",
+            servers.join(", ")
+        ),
         (false, true) => format!("the quorum behind {}", servers.join(", ")),
     }
 }
@@ -357,6 +406,7 @@ async fn say_after(silence: Duration, waits_for: &str) {
     tokio::time::sleep(silence).await;
     if !waits_for.is_empty() {
         say(&format!("waiting for {waits_for}"));
+        supervisor::notify(&format!("STATUS=waiting for {waits_for}"));
     }
     std::future::pending().await
 }

@@ -117,8 +117,7 @@ fn add_directory(targets: &mut Vec<Target>, directory: PathBuf) -> Outcome {
 
 impl Target {
     fn configured(file: &Path) -> Result<Self, Failure> {
-        let mut settings = Settings::from_properties(Config::default(), properties::pairs(file)?)
-            .map_err(|errors| properties::wrong(&file.display().to_string(), &errors))?;
+        let mut settings = properties::placement(file)?;
         machine::name_listeners(&mut settings);
         let Settings { config, log_dirs, .. } = settings;
         let mut directories: Vec<PathBuf> =

@@ -8,7 +8,8 @@ use std::path::{Component, Path, PathBuf};
 use klamm_core::properties::{Property, parse};
 use regex_lite::{Captures, Regex};
 
-use crate::text;
+use crate::java_options::ALLOWED_PROVIDERS;
+use crate::{secrets, text};
 
 const PROVIDERS: &str = "config.providers";
 const CLASSES: &str = "org.apache.kafka.common.config.provider.";
@@ -41,7 +42,21 @@ pub(super) fn resolve(entries: &mut [Property]) -> Result<(), String> {
         let value = variable.replace_all(&entry.value, |found: &Captures<'_>| {
             let path = found.get(2).map_or("", |path| path.as_str());
             look_up(&providers, &found[1], path, &found[3]).unwrap_or_else(|why| {
-                wrong.get_or_insert(format!("{}: {} {why}", entry.key, &found[0]));
+                // Without a known provider it may be no variable at all, but part of a password.
+                let is_variable =
+                    providers.contains_key(&found[1]) || ["env", "file", "directory"].contains(&&found[1]);
+                let key = secrets::shown_key(
+                    &entry.key,
+                    &entry.value,
+                    klamm_core::config::is_broker_key(&entry.key),
+                );
+                wrong.get_or_insert(match is_variable || secrets::is_public(&entry.key, &entry.value) {
+                    true => format!("{key}: {} {why}", &found[0]),
+                    false => format!(
+                        "{key}: line {} has a ${{PROVIDER:KEY}} whose provider {PROVIDERS} does not name",
+                        entry.line
+                    ),
+                });
                 String::new()
             })
         });
@@ -81,6 +96,10 @@ fn providers(entries: &[Property]) -> Result<BTreeMap<String, Provider>, String>
     for name in names.filter(|name| !name.is_empty()) {
         let class_key = format!("{PROVIDERS}.{name}.class");
         let class = given(&class_key).ok_or_else(|| format!("{class_key} is missing"))?;
+        let allowed = klamm_net::java::property(ALLOWED_PROVIDERS);
+        if allowed.is_some_and(|allowed| !allowed.split(',').any(|it| it.trim() == class)) {
+            return Err(format!("{class_key}: -D{ALLOWED_PROVIDERS} does not list this class"));
+        }
         let parameter = |parameter: &str| given(&format!("{PROVIDERS}.{name}.param.{parameter}"));
         let provider = match class.strip_prefix(CLASSES) {
             Some("EnvVarConfigProvider") => {
@@ -192,7 +211,7 @@ mod tests {
     use super::*;
 
     fn resolved(text: &str) -> Result<String, String> {
-        let mut entries = parse(text).expect("well formed");
+        let mut entries = parse(&format!("some.{text}")).expect("well formed");
         resolve(&mut entries).map(|()| entries.swap_remove(0).value)
     }
 

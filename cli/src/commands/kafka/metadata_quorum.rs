@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args, Subcommand};
 use klamm_core::client::admin::{NewVoter, QuorumDescription, QuorumListener, QuorumReplica};
-use klamm_core::config::{Config, Settings};
 use klamm_wire::Uuid;
 
 use super::{KafkaNodes, print_columns};
@@ -118,10 +117,7 @@ impl KafkaMetadataQuorum {
 /// The controller that a properties file describes, with the directory id that its data directory has.
 pub(in crate::commands) fn voter_of(file: &Path) -> Result<NewVoter, Failure> {
     let name = file.display().to_string();
-    let pairs: Vec<(String, String)> =
-        properties::pairs(file)?.into_iter().filter(|(key, _)| key != "security.protocol").collect();
-    let mut settings = Settings::from_properties(Config::default(), pairs)
-        .map_err(|errors| properties::wrong(&name, &errors))?;
+    let mut settings = properties::placement(file)?;
     machine::name_listeners(&mut settings);
     let refuse = |why: String| Failure::new(Exit::Usage, format!("cannot use {name}"), why);
     if !settings.config.roles.controller {

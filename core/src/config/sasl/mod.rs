@@ -343,14 +343,9 @@ impl Reader<'_> {
                 return None;
             }
         };
-        let class = match mechanism {
-            Mechanism::Plain => "PlainLoginModule",
-            Mechanism::Scram(_) => "ScramLoginModule",
-            Mechanism::OAuthBearer => "OAuthBearerLoginModule",
-            Mechanism::Gssapi => "Krb5LoginModule",
-        };
-        if module.class.rsplit('.').next() != Some(class) {
-            self.refuse(&key, format!("{mechanism} needs a {class}, not {}", module.class));
+        let class = jaas::class_of(mechanism);
+        if *module.class != *class {
+            self.refuse(&key, format!("{mechanism} needs {class}, not {}", module.class.escape_default()));
             return None;
         }
         Some((key, module))

@@ -122,7 +122,8 @@ fn clients_of_kerberos_have_names() {
         (Some("/etc/kafka.keytab"), "kafka/broker@EXAMPLE.COM")
     );
     assert_eq!(rules.names.apply("alice@EXAMPLE.COM").as_deref(), Some("alice"));
-    let errors = read(&lines("x.Krb5LoginModule required;")).expect_err("nobody could ask for it");
+    let errors = read(&lines("com.sun.security.auth.module.Krb5LoginModule required;"))
+        .expect_err("nobody could ask for it");
     assert!(errors[0].reason.contains("principal"), "{errors:?}");
 }
 

@@ -1,14 +1,16 @@
 //! `klamm serve --check`: what each line of a configuration comes to.
 
-use klamm_core::config::{Config, ConfigError, Settings};
+use klamm_core::config::{Config, ConfigError, Settings, is_broker_key, is_security_key};
 use klamm_net::{kerberos, tls};
 use serde_json::{Value, json};
 
-use super::properties::wrong;
+use super::properties::{unreadable_keytabs, wrong};
+use super::sources::Sources;
 use crate::context::Context;
 use crate::exit::Outcome;
 use crate::properties::Properties;
 use crate::render::{print_json, print_line};
+use crate::secrets;
 
 /// One line, and what becomes of it.
 struct Row {
@@ -39,7 +41,8 @@ impl Fate {
 }
 
 /// Tells it, and ends as a start with this configuration would: with an error for one that is refused.
-pub(super) fn check(properties: &Properties, context: &Context) -> Outcome {
+pub(super) fn check(sources: &Sources, context: &Context) -> Outcome {
+    let properties = &sources.properties;
     let (settings, mut errors) = Settings::examine(Config::default(), properties.pairs());
     for error in settings.tls.values().filter_map(|listener| tls::check(listener).err()) {
         // Listeners may share a store.
@@ -50,19 +53,34 @@ pub(super) fn check(properties: &Properties, context: &Context) -> Outcome {
     errors.extend(kerberos::check(&settings.config.sasl).err());
     errors.extend(klamm_net::tokens::preflight_blocking(&settings.config.sasl).err());
     errors.extend(klamm_net::pages::preflight(&settings.config).err());
+    errors.extend(unreadable_keytabs(&settings.config.sasl));
     let rows = rows(properties, &settings, &errors);
+    let first_of_jaas_file = rows.len() - sources.from_jaas_file;
     if context.is_json() {
         let row = |row: &Row| json!({ "line": row.line, "key": row.key, "value": row.value, "fate": row.fate.name(), "note": row.note });
-        print_json(&json!({ "starts": errors.is_empty(), "lines": rows.iter().map(row).collect::<Value>() }));
+        let lines: Value = rows.iter().map(row).collect();
+        let notes: Value = sources
+            .notes
+            .iter()
+            .map(|note| json!({ "setting": note.subject, "note": note.reason }))
+            .collect();
+        print_json(&json!({ "starts": errors.is_empty(), "lines": lines, "without_effect": notes }));
     } else {
-        for Row { line, key, value, fate, note } in rows {
-            let line = if line == 0 { "env".to_owned() } else { line.to_string() };
+        for (index, Row { line, key, value, fate, note }) in rows.into_iter().enumerate() {
+            let line = match line {
+                0 if index >= first_of_jaas_file => "jaas".to_owned(),
+                0 => "env".to_owned(),
+                line => line.to_string(),
+            };
             print_line(&format!("{line:>4}  {key}={value}"));
             match fate {
                 Fate::Counts if note.is_empty() => {}
                 Fate::Counts => print_line(&format!("        {note}")),
                 _ => print_line(&format!("        {}: {note}", fate.name())),
             }
+        }
+        for note in &sources.notes {
+            print_line(&format!("      {}\n        no effect: {}", note.subject, note.reason));
         }
         print_line("");
     }
@@ -97,18 +115,14 @@ fn rows(properties: &Properties, settings: &Settings, errors: &[ConfigError]) ->
         } else {
             (Fate::Counts, about(&settings.warnings, key).unwrap_or_else(|| settings.comes_to(key)))
         };
-        let value = if is_secret(key) { "(hidden)".to_owned() } else { entry.value.clone() };
-        Row { line: entry.line, key: key.to_owned(), value, fate, note }
+        // A misspelt key is refused rather than unknown, and may hold a secret too.
+        let is_unknown = settings.unknown.iter().any(|name| &**name == key);
+        let is_public =
+            !is_unknown && (about(errors, key).is_none() || !is_security_key(key) || is_broker_key(key));
+        let value = secrets::shown_value(key, &entry.value, is_public);
+        Row { line: entry.line, key: secrets::shown_key(key, &entry.value, !is_unknown), value, fate, note }
     };
     entries.iter().enumerate().map(row).collect()
-}
-
-/// Whether a value is not to be shown, also of keys that are not known.
-fn is_secret(key: &str) -> bool {
-    let key = key.to_lowercase();
-    ["password", "secret", "jaas.config", "keystore.key", "passphrase", "credential"]
-        .iter()
-        .any(|word| key.contains(word))
 }
 
 #[cfg(test)]

@@ -1,31 +1,33 @@
-//! Configuration from variables of the environment, as Kafka's images take it.
+//! Configuration from environment variables, as the images of Apache Kafka and Confluent take it.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use klamm_core::properties::Property;
+use klamm_core::properties::parse;
 
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use crate::text;
 
-/// Variables of Kafka's scripts and images that are no keys.
+/// Environment variables by name. Values may be passwords.
+pub(super) type Variables = BTreeMap<String, String>;
+
+/// Variables of Kafka's scripts and images that are not keys. Those ending in `_OPTS` are not either.
 ///
 /// Kafka: `KafkaDockerWrapper.ExcludeServerPropsEnv`.
-const NO_KEYS: [&str; 11] = [
-    "KAFKA_VERSION",
-    "KAFKA_HEAP_OPTS",
-    "KAFKA_LOG4J_OPTS",
-    "KAFKA_OPTS",
-    "KAFKA_JMX_OPTS",
-    "KAFKA_JVM_PERFORMANCE_OPTS",
-    "KAFKA_GC_LOG_OPTS",
-    "KAFKA_LOG4J_ROOT_LOGLEVEL",
-    "KAFKA_LOG4J_LOGGERS",
-    "KAFKA_TOOLS_LOG4J_LOGLEVEL",
+const NO_KEYS: [&str; 9] = [
+    "KAFKA_DEBUG",
+    "KAFKA_HOME",
     "KAFKA_JMX_HOSTNAME",
+    "KAFKA_JMX_PORT",
+    "KAFKA_LOG4J_LOGGERS",
+    "KAFKA_LOG4J_ROOT_LOGLEVEL",
+    "KAFKA_SSL_SECRETS_DIR",
+    "KAFKA_TOOLS_LOG4J_LOGLEVEL",
+    "KAFKA_VERSION",
 ];
 
-/// Where Kafka's images have stores, and files with the passwords of stores.
-const SECRETS: &str = "/etc/kafka/secrets";
+/// Where these images have stores, and files with the passwords of stores.
+const SECRETS: &str = "etc/kafka/secrets";
 /// Variables that name a store there, with its key.
 const STORES: [(&str, &str); 2] = [
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
@@ -38,46 +40,86 @@ const PASSWORDS: [(&str, &str); 3] = [
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
 ];
 
-/// The keys that variables stand for, ordered by name: `KAFKA_NODE_ID` is `node.id`, and `CLUSTER_ID` is `cluster.id`.
-///
-/// # Errors
-/// A file with a password cannot be read.
-pub(super) fn entries(variables: impl Iterator<Item = (String, String)>) -> Result<Vec<Property>, Failure> {
-    entries_with(variables, Path::new(SECRETS))
+/// The variables of this process. A value that is not UTF-8 is read as ISO-8859-1, like a file.
+pub(super) fn variables() -> Variables {
+    let decoded = |text: std::ffi::OsString| text::decode(text.as_encoded_bytes());
+    std::env::vars_os().map(|(name, value)| (decoded(name), decoded(value))).collect()
 }
 
-fn entries_with(
-    variables: impl Iterator<Item = (String, String)>,
-    secrets: &Path,
-) -> Result<Vec<Property>, Failure> {
-    let mut entries = Vec::new();
+/// The keys that variables stand for: `KAFKA_NODE_ID` is `node.id`, and `CLUSTER_ID` is `cluster.id`. `root` is the root directory.
+///
+/// # Errors
+/// A file with a password cannot be read, or a value has a malformed escape.
+pub(super) fn entries(variables: &Variables, root: &Path) -> Result<BTreeMap<String, String>, Failure> {
+    let mut entries = BTreeMap::new();
     for (name, value) in variables {
-        let of =
-            |known: &[(&str, &'static str)]| known.iter().find(|(it, _)| *it == name).map(|(_, key)| *key);
-        let (key, value) = if let Some(key) = of(&STORES) {
-            (key.to_owned(), secrets.join(value).display().to_string())
-        } else if let Some(key) = of(&PASSWORDS) {
-            (key.to_owned(), text::read(&secrets.join(value))?.trim_end_matches(['\r', '\n']).to_owned())
-        } else if let Some(key) = key_of(&name) {
-            (key, value)
-        } else {
-            continue;
-        };
-        entries.push(Property { key, value, line: 0 });
+        if let Some(key) = key_of(name).filter(|_| !is_service_link(name, value)) {
+            entries.insert(key, unescape(name, value)?);
+        }
     }
-    entries.sort_by(|one, other| one.key.cmp(&other.key));
+    // These override the plain variables, as in the images.
+    let secrets = root.join(SECRETS);
+    let given = |name: &str| variables.get(name).filter(|value| !value.is_empty());
+    for (name, key) in STORES {
+        entries.extend(given(name).map(|file| (key.to_owned(), secrets.join(file).display().to_string())));
+    }
+    for (name, key) in PASSWORDS {
+        let Some(file) = given(name) else { continue };
+        entries.insert(key.to_owned(), unescape(name, &read_secret(name, &secrets.join(file))?)?);
+    }
+    entries.retain(|key, value| key != "cluster.id" || !value.is_empty());
     Ok(entries)
+}
+
+/// The content of a file that a variable names. A password may have been given by mistake, so the error leaves the name out.
+pub(super) fn read_secret(variable: &str, file: &Path) -> Result<String, Failure> {
+    match text::read_to_string(file) {
+        Ok(text) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),
+        Err(error) => {
+            Err(Failure::new(Exit::Usage, format!("cannot read the file that {variable} names"), error))
+        }
+    }
+}
+
+/// The images write variables into a properties file as they are, so its escapes and line continuations apply. A line end without
+/// a backslash would cut the value short there; here it is kept.
+pub(super) fn unescape(variable: &str, value: &str) -> Result<String, Failure> {
+    let mut text = String::from("key=");
+    for line in value.replace("\r\n", "\n").split(['\n', '\r']) {
+        let is_continued = (line.len() - line.trim_end_matches('\\').len()) % 2 == 1;
+        text.extend([line, if is_continued { "\n" } else { "\\n\\\n" }]);
+    }
+    let Ok(mut entries) = parse(&text) else {
+        let why = "`\\u` is not followed by four hexadecimal digits";
+        return Err(Failure::new(Exit::Usage, format!("cannot use {variable}"), why)
+            .next("a backslash itself is written `\\\\`"));
+    };
+    let value = entries.pop().map(|entry| entry.value).unwrap_or_default();
+    Ok(value.trim_matches(|character| character <= ' ').to_owned())
+}
+
+/// The key of a variable, if it stands for one.
+pub(super) fn key_of(variable: &str) -> Option<String> {
+    if variable == "CLUSTER_ID" {
+        return Some("cluster.id".to_owned());
+    }
+    let names_file = STORES.iter().chain(&PASSWORDS).any(|(name, _)| *name == variable);
+    let is_key = !names_file && !NO_KEYS.contains(&variable) && !variable.ends_with("_OPTS");
+    variable.strip_prefix("KAFKA_").filter(|_| is_key).map(dotted)
 }
 
 /// `_` is a dot, `__` an underscore, `___` a dash.
 ///
 /// Kafka: `KafkaDockerWrapper.getServerConfigsFromEnv`.
-fn key_of(variable: &str) -> Option<String> {
-    if variable == "CLUSTER_ID" {
-        return Some("cluster.id".to_owned());
-    }
-    let name = variable.strip_prefix("KAFKA_").filter(|_| !NO_KEYS.contains(&variable))?;
-    Some(name.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_"))
+pub(super) fn dotted(name: &str) -> String {
+    name.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_")
+}
+
+/// Whether Kubernetes has set a variable for a service whose name starts with `kafka`.
+pub(super) fn is_service_link(name: &str, value: &str) -> bool {
+    name.ends_with("_SERVICE_HOST")
+        || name.contains("_SERVICE_PORT")
+        || name.contains("_PORT") && (name.contains("_TCP_") || value.starts_with("tcp://"))
 }
 
 #[cfg(test)]
@@ -97,30 +139,48 @@ mod tests {
         ] {
             assert_eq!(key_of(variable).as_deref(), key, "{variable}");
         }
-        let read = entries(
-            [("KAFKA_NODE_ID", "2"), ("HOME", "/"), ("CLUSTER_ID", "x")]
-                .map(|(a, b)| (a.into(), b.into()))
-                .into_iter(),
-        )
-        .expect("no file is needed");
-        let read: Vec<(&str, &str)> = read.iter().map(|entry| (&*entry.key, &*entry.value)).collect();
-        assert_eq!(read, [("cluster.id", "x"), ("node.id", "2")]);
     }
+
+    /// Goal: a value means what it would mean in a properties file, and keeps its other line ends.
+    #[test]
+    fn escapes_apply() {
+        for (value, meaning) in [
+            ("a \\\n   b", "a b"),
+            ("a\\\\b\\u0041\\n#c", "a\\bA\n#c"),
+            ("a\r\n\n#b\n", "a\n\n#b"),
+            ("=a\\", "=a"),
+            ("", ""),
+        ] {
+            assert_eq!(unescape("X", value), Ok(meaning.to_owned()), "{value:?}");
+        }
+        assert!(unescape("X", "C:\\users").is_err());
+    }
+
     /// Goal: stores and their passwords are found where compose files for Kafka's image put them. Source: `docker/examples` of Kafka.
     #[test]
     fn stores_lie_among_the_secrets() {
-        let secrets = tempfile::tempdir().expect("a directory");
-        std::fs::write(secrets.path().join("creds"), "hush\n").expect("a file");
-        let variables =
-            [("KAFKA_SSL_KEYSTORE_FILENAME", "kafka01.jks"), ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "creds")];
+        let root = tempfile::tempdir().expect("a directory");
+        let secrets = root.path().join(SECRETS);
+        std::fs::create_dir_all(&secrets).expect("a directory");
+        std::fs::write(secrets.join("creds"), "hush\n").expect("a file");
         let read = |variables: &[(&str, &str)]| {
             let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-            entries_with(variables, secrets.path())
+            entries(&variables.collect(), root.path())
         };
-        let entries = read(&variables).expect("files");
-        let pairs: Vec<(&str, &str)> = entries.iter().map(|entry| (&*entry.key, &*entry.value)).collect();
-        let store = secrets.path().join("kafka01.jks").display().to_string();
+        let entries = read(&[
+            ("KAFKA_SSL_KEYSTORE_FILENAME", "kafka01.jks"),
+            ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "creds"),
+            ("KAFKA_TLS_PORT_9093_TCP_ADDR", "10.0.0.1"),
+        ])
+        .expect("files");
+        let pairs: Vec<(&str, &str)> = entries.iter().map(|(key, value)| (&**key, &**value)).collect();
+        let store = secrets.join("kafka01.jks").display().to_string();
         assert_eq!(pairs, [("ssl.keystore.location", &*store), ("ssl.keystore.password", "hush")]);
-        assert!(read(&[("KAFKA_SSL_KEY_CREDENTIALS", "none")]).is_err());
+        assert!(
+            !read(&[("KAFKA_SSL_KEY_CREDENTIALS", "hush")])
+                .expect_err("no file")
+                .to_string()
+                .contains("hush")
+        );
     }
 }

@@ -1,135 +1,173 @@
-//! The file in which a Kafka server finds its users if its properties name none: a JAAS configuration, which `KAFKA_OPTS` names.
+//! The server sections of a JAAS file, as `listener.name.NAME.MECHANISM.sasl.jaas.config` keys.
+//!
+//! A listener and mechanism use that key if it is given, otherwise the section `NAME.KafkaServer`, otherwise `KafkaServer`.
+//! They are never mixed. Kafka: `JaasContext.loadServerContext`.
 
-use std::path::Path;
+use klamm_core::config::Config;
+use klamm_core::security::jaas::{self, SCRAM};
+use klamm_core::security::sasl::Mechanism;
+use klamm_net::java::Options;
 
-use klamm_core::properties::Property;
-
+use super::sources::Note;
 use crate::exit::{Exit, Failure};
-use crate::text;
+use crate::jaas::{JaasFile, check_class};
+use crate::properties::Properties;
 
-/// How Java is told where the file is.
-const OPTION: &str = "-Djava.security.auth.login.config=";
-/// The section of a server; `NAME.KafkaServer` is for the listener NAME alone.
 const SECTION: &str = "KafkaServer";
+const JAAS: &str = "sasl.jaas.config";
+const ENABLED: &str = "sasl.enabled.mechanisms";
 
-/// What the file says, as keys that say the same; nothing if no file is named.
+/// A SASL listener that this node serves or connects to.
+pub(super) struct SaslListener {
+    /// In lower case.
+    pub(super) name: String,
+    /// What clients may use; empty for a listener of other nodes.
+    pub(super) enabled: Vec<Mechanism>,
+    /// What this node authenticates with.
+    pub(super) own: Vec<Mechanism>,
+}
+
+impl SaslListener {
+    /// All of them. `config` needs no more than the listeners and their protocols.
+    pub(super) fn all(properties: &Properties, config: &Config) -> Vec<Self> {
+        let is_alone = config.is_own_quorum() && config.roles.controller;
+        let brokers = config.inter_broker_listener_name().filter(|_| config.roles.broker);
+        let peers = [
+            (brokers.as_ref(), "sasl.mechanism.inter.broker.protocol"),
+            (config.controller_listeners.first(), "sasl.mechanism.controller.protocol"),
+        ];
+        let secured = config.secured_listeners.iter().filter(|(_, protocol)| protocol.uses_sasl());
+        let listeners = secured.map(|(listener, _)| {
+            let name = listener.to_lowercase();
+            let enabled =
+                get(properties, &format!("listener.name.{name}.{ENABLED}")).or(get(properties, ENABLED));
+            let is_served = config.listeners.iter().any(|own| own.name == *listener);
+            let enabled = enabled.unwrap_or("GSSAPI").split(',').filter(|_| is_served);
+            let own = peers.iter().filter(|(peer, _)| *peer == Some(listener));
+            let own = own.filter_map(|(_, key)| properties.get(key).or((!is_alone).then_some("GSSAPI")));
+            Self {
+                enabled: enabled.filter_map(|text| Mechanism::parse(text.trim())).collect(),
+                own: own.filter_map(Mechanism::parse).collect(),
+                name,
+            }
+        });
+        listeners.collect()
+    }
+
+    /// The mechanisms in use, each once.
+    pub(super) fn mechanisms(&self) -> impl Iterator<Item = Mechanism> {
+        Mechanism::ALL
+            .into_iter()
+            .filter(|mechanism| self.enabled.contains(mechanism) || self.own.contains(mechanism))
+    }
+
+    /// The key of the JAAS text for a mechanism.
+    pub(super) fn key(&self, mechanism: Mechanism) -> String {
+        format!("listener.name.{}.{}.{JAAS}", self.name, mechanism.name().to_lowercase())
+    }
+}
+
+/// The value of a key, in any letter case.
+pub(super) fn get<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+    properties.pairs().filter(|(other, _)| other.eq_ignore_ascii_case(key)).last().map(|(_, value)| value)
+}
+
+/// Applies the lists of allowed login modules to JAAS texts. Whatever else is wrong with those is reported with the other keys.
+pub(super) fn check_texts(
+    properties: &Properties,
+    listeners: &[SaslListener],
+    options: &Options,
+) -> Result<(), Failure> {
+    for (listener, mechanism) in
+        listeners.iter().flat_map(|it| it.mechanisms().map(move |mechanism| (it, mechanism)))
+    {
+        check_class(jaas::class_of(mechanism), options).map_err(|why| {
+            let what =
+                format!("cannot use {mechanism} on listener {} in {}", listener.name, properties.name());
+            Failure::new(Exit::Usage, what, why)
+        })?;
+    }
+    Ok(())
+}
+
+/// The keys that stand for the file.
 ///
 /// # Errors
-/// The file cannot be read, or is none.
-///
-/// Kafka: `JaasContext.loadServerContext`.
-pub(super) fn entries(options: Option<&str>) -> Result<Vec<Property>, Failure> {
-    let named = options.unwrap_or_default().split_whitespace().find_map(|option| option.strip_prefix(OPTION));
-    let Some(file) = named.map(|file| Path::new(file.trim_start_matches('='))) else { return Ok(Vec::new()) };
-    let sections = sections(&text::read(file)?).ok_or_else(|| {
-        let why = "it does not read `KafkaServer { MODULE required NAME=\"VALUE\"; };`";
-        Failure::new(Exit::Usage, format!("cannot use {}, which KAFKA_OPTS names", file.display()), why)
-    })?;
+/// Kafka would not start with the file, or would ignore a part of it that restricts a listener.
+pub(super) fn entries(
+    file: &JaasFile,
+    properties: &Properties,
+    listeners: &[SaslListener],
+    options: &Options,
+    notes: &mut Vec<Note>,
+) -> Result<Vec<(String, String)>, Failure> {
+    let refused = |why: String| {
+        Failure::new(Exit::Usage, format!("cannot use the JAAS file {}", file.path.display()), why)
+    };
+    let mut uses = Vec::new();
+    let mut has_scram_text = false;
+    for listener in listeners {
+        let section = section_of(file, listener).map_err(refused)?;
+        for mechanism in listener.mechanisms() {
+            let general = format!("{}.{JAAS}", mechanism.name().to_lowercase());
+            match (get(properties, &listener.key(mechanism)), get(properties, &general)) {
+                (None, None) => uses.push((listener, mechanism, section.clone())),
+                (None, Some(_)) if file.has(&section) => {
+                    let why =
+                        format!("both its section {section} and {general} apply, and Kafka ignores that key");
+                    return Err(refused(why)
+                        .next(format!("remove the key, or rename it to {}", listener.key(mechanism))));
+                }
+                _ => has_scram_text |= matches!(mechanism, Mechanism::Scram(_)),
+            }
+        }
+    }
+    // Kafka serves SCRAM only once some listener has loaded its login module.
+    let has_scram = has_scram_text || uses.iter().any(|(_, _, section)| file.has_module(section, SCRAM));
     let mut entries = Vec::new();
-    for (name, modules) in sections {
-        let beginning = match name.strip_suffix(SECTION) {
-            Some("") => String::new(),
-            Some(listener) => format!("listener.name.{}", listener.to_lowercase()),
-            None => continue,
-        };
-        for module in modules {
-            let class = module.split_whitespace().next().unwrap_or_default();
-            let mechanisms: &[&str] = match class.rsplit('.').next() {
-                Some("PlainLoginModule") => &["plain"],
-                Some("ScramLoginModule") => &["scram-sha-256", "scram-sha-512"],
-                _ => continue,
-            };
-            entries.extend(mechanisms.iter().map(|mechanism| Property {
-                key: format!("{beginning}{mechanism}.sasl.jaas.config"),
-                value: module.clone(),
-                line: 0,
-            }));
+    for (listener, mechanism, section) in &uses {
+        let module = file.module(section, *mechanism, options)?;
+        let is_served = |mechanism: &&Mechanism| has_scram || !matches!(mechanism, Mechanism::Scram(_));
+        if is_served(&mechanism) {
+            entries.push((listener.key(*mechanism), module.to_text()));
+            continue;
+        }
+        let others: Vec<&str> = listener.enabled.iter().filter(is_served).map(|it| it.name()).collect();
+        if others.is_empty() || listener.own.contains(mechanism) {
+            return Err(refused(format!("{mechanism} needs a ScramLoginModule in section {section}")));
+        }
+        let why = format!(
+            "section {section} of the JAAS file has no ScramLoginModule, so the mechanism stays disabled"
+        );
+        notes.push(Note::warning(format!("{mechanism} on listener {}", listener.name), why));
+        entries.push((format!("listener.name.{}.{ENABLED}", listener.name), others.join(",")));
+    }
+    entries.sort();
+    entries.dedup();
+    for name in file.sections.keys().filter(|name| name.to_lowercase().contains("kafkaserver")) {
+        if !uses.iter().any(|(_, _, section)| **name == **section) {
+            let why =
+                "it is empty, names no SASL listener of this node, or sasl.jaas.config keys override it";
+            notes.push(Note::warning(
+                format!("section {} of {}", name.escape_default(), file.path.display()),
+                why,
+            ));
         }
     }
     Ok(entries)
 }
 
-/// Sections by name, with the texts of their modules; `None` if it reads otherwise.
-fn sections(text: &str) -> Option<Vec<(String, Vec<String>)>> {
-    let mut sections = Vec::new();
-    let (mut open, mut word): (Option<(String, Vec<String>)>, String) = (None, String::new());
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '/' if letters.peek() == Some(&'/') => while letters.next_if(|next| *next != '\n').is_some() {},
-            '/' if letters.next_if_eq(&'*').is_some() => {
-                let mut last = ' ';
-                loop {
-                    let next = letters.next()?;
-                    if (last, next) == ('*', '/') {
-                        break;
-                    }
-                    last = next;
-                }
-            }
-            '"' | '\'' => {
-                word.push(letter);
-                loop {
-                    let next = letters.next()?;
-                    word.push(next);
-                    match next {
-                        '\\' => word.push(letters.next()?),
-                        end if end == letter => break,
-                        _ => {}
-                    }
-                }
-            }
-            '{' if open.is_none() => {
-                open = Some((std::mem::take(&mut word).trim().to_owned(), Vec::new()));
-            }
-            '}' if word.trim().is_empty() => sections.push(open.take()?),
-            ';' => {
-                let module = std::mem::take(&mut word);
-                match &mut open {
-                    Some((_, modules)) => modules.push(format!("{};", module.trim())),
-                    // Behind a section.
-                    None if module.trim().is_empty() => {}
-                    None => return None,
-                }
-            }
-            _ => word.push(letter),
-        }
+/// The name of the section that applies to a listener.
+fn section_of(file: &JaasFile, listener: &SaslListener) -> Result<String, String> {
+    let own = format!("{}.{SECTION}", listener.name);
+    if file.has(&own) {
+        return Ok(own);
     }
-    (open.is_none() && word.trim().is_empty()).then_some(sections)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Goal: the file beside Kafka's compose files names the same users here. Source: `docker/examples/fixtures/sasl` of Kafka 4.3.
-    #[test]
-    fn sections_stand_for_keys() {
-        let directory = tempfile::tempdir().expect("a directory");
-        let file = directory.path().join("broker_jaas.conf");
-        let text = "// mine\nKafkaServer {\n  org.apache.kafka.common.security.plain.PlainLoginModule required\n  \
-                    username=\"admin\"\n  password=\"a;}\\\"{b\"\n  user_admin=\"x\";\n  a.ScramLoginModule required;\n};\n\
-                    /* and */ internal.KafkaServer { a.PlainLoginModule required user_b=c; };\nClient { x.Y required; };\n";
-        std::fs::write(&file, text).expect("a file");
-        let options = format!("-Xmx1G -Djava.security.auth.login.config={} -Dx=y", file.display());
-        let read = entries(Some(&options)).expect("a file");
-        let keys: Vec<&str> = read.iter().map(|entry| &*entry.key).collect();
-        let expected = [
-            "plain.sasl.jaas.config",
-            "scram-sha-256.sasl.jaas.config",
-            "scram-sha-512.sasl.jaas.config",
-            "listener.name.internal.plain.sasl.jaas.config",
-        ];
-        assert_eq!(keys, expected);
-        assert!(
-            read[0].value.ends_with("password=\"a;}\\\"{b\"\n  user_admin=\"x\";"),
-            "{:?}",
-            read[0].value
-        );
-        assert_eq!(entries(Some("-Xmx1G")), Ok(Vec::new()));
-        assert_eq!(sections("KafkaServer { a required;"), None);
-        assert_eq!(sections("a required;"), None);
-        let missing = entries(Some("-Djava.security.auth.login.config=/no/such/file"));
-        assert!(missing.expect_err("no file").to_string().contains("/no/such/file"));
+    match file.sections.keys().find(|name| ***name != *own && name.trim().eq_ignore_ascii_case(&own)) {
+        Some(name) => Err(format!(
+            "Kafka ignores the section {} and would use {SECTION} for that listener; name it {own}",
+            name.escape_default()
+        )),
+        None => Ok(SECTION.to_owned()),
     }
 }

@@ -34,10 +34,7 @@ pub fn name_listeners(settings: &mut Settings) {
 /// With `controller.quorum.bootstrap.servers` the voters stand in the metadata log, and somebody has to be the first.
 pub(super) fn begin_quorum(settings: &Settings, log_dirs: &[PathBuf]) -> Result<(), Failure> {
     let config = &settings.config;
-    let is_new = log_dirs.iter().all(|directory| {
-        !formatting::is_formatted(directory) && !directory.join("__cluster_metadata-0").exists()
-    });
-    if !is_new
+    if !formatting::are_new(log_dirs)
         || !config.roles.controller
         || !config.quorum_voters.is_empty()
         || !asks_itself(config, &settings.listeners)
@@ -52,8 +49,19 @@ pub(super) fn begin_quorum(settings: &Settings, log_dirs: &[PathBuf]) -> Result<
     Ok(())
 }
 
+/// Whether the metadata log has a snapshot or a record, from which a node knows the voters.
+pub(super) fn has_metadata(log_dirs: &[PathBuf]) -> bool {
+    let logs = log_dirs.iter().filter_map(|directory| directory.join("__cluster_metadata-0").read_dir().ok());
+    logs.flatten().flatten().any(|file| {
+        let holds_records = file.path().extension().is_some_and(|it| it == "log" || it == "checkpoint");
+        holds_records
+            && file.file_name().as_encoded_bytes().starts_with(b"0")
+            && file.metadata().is_ok_and(|it| it.len() > 0)
+    })
+}
+
 /// Whether `controller.quorum.bootstrap.servers` names this node's own listeners and no others.
-fn asks_itself(config: &Config, bound: &[Endpoint]) -> bool {
+pub(super) fn asks_itself(config: &Config, bound: &[Endpoint]) -> bool {
     let is_own = |host: &str, port: u16| {
         let told = config.listeners.iter().any(|listener| {
             config.is_controller_listener(&listener.name)

@@ -5,7 +5,7 @@ use klamm_net::TokioPlatform;
 use klamm_net::cluster::control::Control;
 use klamm_net::cluster::{Cluster, ClusterConfig};
 
-use super::{pages, panel, signals, told};
+use super::{pages, panel, signals, supervisor, told};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
@@ -91,11 +91,13 @@ pub(super) async fn serve(config: ClusterConfig, context: &Context) -> Outcome {
         () = signals.next() => return stop(cluster, &mut signals).await,
     }
     panel::cluster(&config, &cluster, context);
+    supervisor::notify("READY=1");
     signals.next().await;
     stop(cluster, &mut signals).await
 }
 
 async fn stop(cluster: Cluster, signals: &mut signals::Signals) -> Outcome {
+    supervisor::notify("STOPPING=1");
     say("stopping every node in order; press Ctrl-C again to stop at once");
     tokio::select! {
         stopped = cluster.shutdown() => stopped.map_err(|failed| {
@@ -103,7 +105,7 @@ async fn stop(cluster: Cluster, signals: &mut signals::Signals) -> Outcome {
             Failure::new(Exit::Failure, "not every node has stopped in order", why.join("; "))
                 .next("the next start recovers the logs")
         }),
-        () = signals.next() => {
+        () = signals.next_urgent() => {
             let why = "the stop was cut short";
             Err(Failure::new(Exit::Interrupted, "stopped at once", why).next("the next start recovers the logs"))
         }
