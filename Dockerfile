@@ -1,4 +1,4 @@
-# A small image with nothing in it but Klamm, configured like Kafka's own: docs/configuration.md, "In a container".
+# A small image with Klamm, configured like Kafka's own: docs/containers.md.
 #
 #     docker build -t klamm .
 #     docker run -p 9092:9092 klamm
@@ -12,12 +12,13 @@ RUN cargo build --release --locked -p klamm \
 
 FROM scratch
 COPY --from=build /image /
-ENV PATH=/usr/bin:/opt/kafka/bin \
+ENV PATH=/usr/bin:/bin:/opt/kafka/bin \
+    KLAMM_HEALTH_SOCKET=/dev/shm/klamm-health \
     KAFKA_LOG_DIRS=/var/lib/klamm
 USER 1000:1000
 WORKDIR /var/lib/klamm
 VOLUME /var/lib/klamm
 EXPOSE 9092
-HEALTHCHECK --interval=10s --timeout=10s --start-period=30s CMD ["klamm", "cluster", "status"]
-ENTRYPOINT ["klamm"]
+HEALTHCHECK --interval=10s --timeout=10s --start-period=30s CMD ["klamm", "serve", "--health"]
+ENTRYPOINT ["/usr/bin/entrypoint"]
 CMD ["serve", "--config-from-env"]
