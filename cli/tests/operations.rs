@@ -4,6 +4,7 @@ mod process;
 mod separate;
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -110,6 +111,35 @@ fn brokers_are_added_and_removed() {
     );
 }
 
+/// Goal: the running active controller is removed, and unregistered once it stops. A topic that the user cannot see is not
+/// overlooked.
+#[test]
+fn the_active_controller_is_decommissioned() {
+    let mut cluster = Cluster::start(&[BOTH; 3], 3);
+    cluster.expect(0, "topic create hidden -p 3 -r 2");
+    until("the upgrade succeeds", || cluster.run("cluster features --set kraft.version=1").status.success());
+    let id = cluster.json("cluster status")["quorum"]["leader"].as_u64().expect("a leader");
+
+    cluster.expect(0, "acl add deny User:ANONYMOUS describe topic:hidden");
+    until("the ACL applies", || codes(&cluster, "cluster safe-to-stop 1") == ["hidden_topics"]);
+    has(&cluster.expect(1, &format!("cluster unregister {id}")), "may not describe 1 topic");
+    has(&cluster.expect(1, &format!("cluster decommission {id}")), "may not describe 1 topic");
+    cluster.expect(0, "acl remove deny User:ANONYMOUS describe topic:hidden");
+    until("the ACL is gone", || codes(&cluster, "cluster safe-to-stop 1") == ["too_few_replicas"]);
+
+    let mut command = cluster.spawn(&format!("cluster decommission {id} --wait"));
+    let mut said =
+        BufReader::new(command.0.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
+    assert!(said.any(|line| line.contains("stop it now")), "it asks for the stop");
+    cluster.stop(usize::try_from(id).expect("a small id"));
+    let rest: Vec<_> = said.collect();
+    assert!(command.0.wait().expect("it ends").success(), "{rest:?}");
+    until("the node is gone", || {
+        let table = cluster.expect(0, "cluster status");
+        table.contains("3 partitions, all in sync") && !table.contains(&format!("\n{id} "))
+    });
+}
+
 /// Goal: starting, finishing or cancelling one throttled reassignment leaves another one throttled.
 #[test]
 fn throttles_of_other_reassignments_stay() {
@@ -189,6 +219,10 @@ fn stop_checks_and_status_follow_failures() {
     has(&cluster.expect(3, "cluster safe-to-stop 2"), "1 of 3 voters up to date");
     has(&cluster.expect(0, "cluster replace-controller 3"), "is a voter again");
     has(&cluster.expect(0, "cluster replace-controller 3"), "already votes");
+    // A run that was interrupted after the removal is resumed with the node's listener.
+    cluster.expect(0, "cluster remove-controller 3");
+    has(&cluster.expect(1, "cluster replace-controller 3"), "--listener");
+    cluster.expect(0, &format!("cluster replace-controller 3 --listener {}", cluster.controller_listener(3)));
     cluster.expect(0, "topic create later");
     until("node 3 is a voter without lag", || {
         let table = cluster.expect(0, "cluster status");
@@ -201,6 +235,7 @@ fn stop_checks_and_status_follow_failures() {
     until("the quorum is lost", || cluster.get(1, "/readyz").1.contains("no active controller"));
     let status = cluster.expect(4, "cluster status");
     has(&status, "no controller quorum: 1 of 3 voters reachable");
+    has(&status, "unreachable");
     has(&status, "docs/runbook.md");
     assert_eq!(cluster.get(1, "/readyz").0, 200);
     for id in [1, 4] {

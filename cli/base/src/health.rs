@@ -71,7 +71,11 @@ pub fn members<'a>(
     quorum: Option<&QuorumDescription>,
     loads: &BTreeMap<i32, Load>,
 ) -> Vec<Member<'a>> {
-    let replicas = quorum.into_iter().flat_map(|quorum| quorum.voters.iter().chain(&quorum.observers));
+    // The leader lists an observer for minutes after its last fetch, even if the node has been removed.
+    let replicas = quorum.into_iter().flat_map(|quorum| {
+        let since_ms = leader_time_ms(quorum) - SILENT_MS;
+        quorum.voters.iter().chain(quorum.observers.iter().filter(move |it| it.last_fetch_ms >= since_ms))
+    });
     let brokers: BTreeMap<i32, &ClusterBroker> =
         cluster.brokers.iter().map(|broker| (broker.id, broker)).collect();
     let ids: BTreeSet<i32> = brokers.keys().copied().chain(replicas.map(|replica| replica.id)).collect();
@@ -105,7 +109,7 @@ fn role(quorum: &QuorumDescription, id: i32) -> &'static str {
     }
 }
 
-/// A voter that has not fetched for this long is reported as down. Running voters fetch twice a second.
+/// A node that has not fetched for this long counts as down. Running nodes fetch twice a second.
 const SILENT_MS: i64 = 5_000;
 
 /// One sentence for each voter that cannot vote, with the remedy.

@@ -82,7 +82,8 @@ impl Cluster {
             "node.id={id}\nprocess.roles={roles}\ncluster.id=4L6g3nShT-eMCtK--X86sw\nlisteners={}\n\
              controller.listener.names=CONTROLLER\ncontroller.quorum.voters={}\nlog.dirs={}\n\
              klamm.http.listener=127.0.0.1:{http}\ndefault.replication.factor=3\nmin.insync.replicas=2\n\
-             offsets.topic.num.partitions=4\n",
+             offsets.topic.num.partitions=4\nallow.everyone.if.no.acl.found=true\n\
+             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
             listeners.join(","),
             voters.join(","),
             self.path(&format!("data{id}")).display(),
@@ -119,6 +120,10 @@ impl Cluster {
         self.kill(id);
         fs::remove_dir_all(self.path(&format!("data{id}"))).expect("it has data");
         self.start_node(id);
+    }
+
+    pub(crate) fn controller_listener(&self, id: usize) -> String {
+        format!("CONTROLLER://127.0.0.1:{}", self.ports[id - 1][1])
     }
 
     /// The addresses of the running brokers.

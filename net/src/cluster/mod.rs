@@ -87,6 +87,9 @@ impl Cluster {
         let mut members = Vec::new();
         for (mut again, mut bound) in bound {
             bound.node().quorum_voters.clone_from(&voters);
+            // DescribeConfigs reports this key as it was given, and `klamm cluster status` reads it there.
+            let list: Vec<_> = voters.iter().map(|voter| format!("{}@{}", voter.id, voter.address)).collect();
+            bound.node().given.insert("controller.quorum.voters".into(), list.join(",").into());
             again.node = bound.node().clone();
             for (endpoint, address) in again.listeners.iter_mut().zip(bound.addresses()) {
                 endpoint.port = address.port();

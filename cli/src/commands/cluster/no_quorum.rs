@@ -1,5 +1,6 @@
 //! What `klamm cluster status` can find out when no active controller responds: which voters are reachable.
 
+use std::collections::BTreeSet;
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -22,9 +23,13 @@ struct Controller {
     is_reachable: bool,
 }
 
-/// The configured controllers, as seen from this host. Empty if no broker reveals its configuration.
+/// The nodes as seen from this host.
 #[derive(Default)]
-pub(super) struct Reachability(Vec<Controller>);
+pub(super) struct Reachability {
+    /// Empty if no broker reveals its configuration.
+    controllers: Vec<Controller>,
+    unreachable_brokers: BTreeSet<i32>,
+}
 
 impl Reachability {
     /// Reads the controllers' addresses from a broker, and connects to each.
@@ -40,7 +45,8 @@ impl Reachability {
             // A firewall may hide the controller port of a node whose broker port is open.
             controller.is_reachable = open || listening.iter().any(|broker| Some(broker.id) == controller.id);
         }
-        let mut found = Self(controllers);
+        let closed = brokers.iter().filter(|broker| !listening.contains(broker));
+        let mut found = Self { controllers, unreachable_brokers: closed.map(|broker| broker.id).collect() };
         if !found.lacks_majority() {
             found.exclude_frozen(admin, brokers);
         }
@@ -51,24 +57,37 @@ impl Reachability {
     fn exclude_frozen(&mut self, admin: &mut AdminSession, brokers: &[ClusterBroker]) {
         let Some(responsive) = admin.describe_apis_soon().ok().filter(|it| !it.is_empty()) else { return };
         for broker in brokers.iter().filter(|it| !it.is_fenced && !responsive.contains_key(&it.id)) {
-            self.0.iter_mut().filter(|it| it.id == Some(broker.id)).for_each(|it| it.is_reachable = false);
+            self.unreachable_brokers.insert(broker.id);
+            self.controllers
+                .iter_mut()
+                .filter(|it| it.id == Some(broker.id))
+                .for_each(|it| it.is_reachable = false);
         }
     }
 
+    /// Whether a broker is down or frozen. Without a controller it is not fenced for that.
+    pub(super) fn is_unreachable(&self, broker: i32) -> bool {
+        self.unreachable_brokers.contains(&broker)
+    }
+
     fn reachable(&self) -> usize {
-        self.0.iter().filter(|controller| controller.is_reachable).count()
+        self.controllers.iter().filter(|controller| controller.is_reachable).count()
     }
 
     /// Whether too few controllers are reachable for an election.
     pub(super) fn lacks_majority(&self) -> bool {
-        !self.0.is_empty() && self.reachable() < majority(self.0.len())
+        !self.controllers.is_empty() && self.reachable() < majority(self.controllers.len())
     }
 
     /// For example `no controller quorum: 1 of 3 voters reachable`.
     pub(super) fn summary(&self) -> String {
         let state = if self.lacks_majority() { "no controller quorum" } else { "no active controller" };
-        let noun = if self.0.iter().all(|it| it.id.is_some()) { "voters" } else { "bootstrap controllers" };
-        match self.0.len() {
+        let noun = if self.controllers.iter().all(|it| it.id.is_some()) {
+            "voters"
+        } else {
+            "bootstrap controllers"
+        };
+        match self.controllers.len() {
             0 => state.to_owned(),
             all => format!("{state}: {} of {all} {noun} reachable", self.reachable()),
         }
@@ -80,13 +99,13 @@ impl Reachability {
             Some(id) => format!("Voter {id} at {address} is not reachable from this host."),
             None => format!("The controller at {address} is not reachable from this host."),
         };
-        self.0.iter().filter(|controller| !controller.is_reachable).map(warning).collect()
+        self.controllers.iter().filter(|controller| !controller.is_reachable).map(warning).collect()
     }
 
     pub(super) fn as_json(&self) -> Value {
         let entry =
             |it: &Controller| json!({ "id": it.id, "address": it.address, "reachable": it.is_reachable });
-        self.0.iter().map(entry).collect()
+        self.controllers.iter().map(entry).collect()
     }
 }
 

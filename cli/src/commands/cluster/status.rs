@@ -85,13 +85,14 @@ fn print(
         )),
         Err(controllers) => print_line(&format!("Quorum   {}", controllers.summary())),
     }
-    let age = if quorum.is_ok() { "" } else { " (last known state, as in the table)" };
+    let age = if quorum.is_ok() { "" } else { " (last known state)" };
     print_line(&format!("Topics   {}{age}", ills.words()));
     print_line("");
     let rows = members(cluster, quorum.ok(), loads).into_iter().map(|member| {
         let Member { id, broker, load, role, lag } = member;
         let state = match broker {
             Some(broker) if broker.is_fenced => "fenced",
+            Some(_) if quorum.is_err_and(|nodes| nodes.is_unreachable(id)) => "unreachable",
             Some(_) => "serving",
             None => "controller",
         };
