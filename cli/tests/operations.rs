@@ -196,6 +196,19 @@ fn stop_checks_and_status_follow_failures() {
     until("the route accepts downtime", || cluster.get(4, "/safe-to-stop?accept-downtime=true").0 == 200);
     cluster.expect(0, "topic delete strict");
 
+    // A restarted broker fetches metadata while its old session keeps it in the ISRs. A yes implies that it serves again.
+    cluster.kill(4);
+    cluster.launch(4);
+    let is_back = |cluster: &Cluster| cluster.get(4, "/readyz").0 == 200;
+    std::thread::scope(|scope| {
+        scope.spawn(|| assert!(cluster.get(1, "/safe-to-stop").0 == 503 || is_back(&cluster)));
+        assert!(!cluster.run("cluster safe-to-stop 1").status.success() || is_back(&cluster));
+    });
+    cluster.wait_until_ready(4);
+    cluster.expect(0, "cluster safe-to-stop 1 --wait 120");
+
+    cluster.freeze(4);
+    assert_eq!(cluster.get(1, "/safe-to-stop").0, 503, "a frozen broker keeps its connections");
     cluster.kill(4);
     assert_eq!(cluster.get(1, "/safe-to-stop").0, 503, "even before the broker is fenced");
     until("it is fenced", || codes(&cluster, "cluster safe-to-stop 1") == ["under_min_isr"]);

@@ -208,6 +208,8 @@ pub enum Input {
     Survey(u64, Vec<TopicIdPartition>),
     /// Request the state of the quorum from its leader. The node keeps the response for `Node::quorum_report_after`.
     DescribeQuorum,
+    /// Send an empty request to every other active broker. The node notes the responses for `Node::brokers_silent_after`.
+    PingBrokers,
 }
 
 /// What follows from a client's message of GSSAPI.

@@ -53,6 +53,7 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::TokenChecked(ticket, checked) => format!("the token of c{}: {checked:?}", ticket.connection.0),
         Input::Survey(_, partitions) => format!("is asked where {} logs end", partitions.len()),
         Input::DescribeQuorum => "requests the state of the quorum".into(),
+        Input::PingBrokers => "pings the other brokers".into(),
     }
 }
 

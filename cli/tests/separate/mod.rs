@@ -71,7 +71,8 @@ impl Cluster {
         self.directory.path().join(name)
     }
 
-    fn launch(&mut self, id: usize) {
+    /// Starts a node without waiting for it.
+    pub(crate) fn launch(&mut self, id: usize) {
         let ([client, controller, http], roles) = (self.ports[id - 1], self.roles[id - 1]);
         let listeners = [("broker", "PLAINTEXT", client), ("controller", "CONTROLLER", controller)];
         let listeners = listeners.iter().filter(|(role, ..)| roles.contains(role));
@@ -96,7 +97,7 @@ impl Cluster {
         self.nodes.insert(id, Running(child));
     }
 
-    fn wait_until_ready(&self, id: usize) {
+    pub(crate) fn wait_until_ready(&self, id: usize) {
         until("the node is ready", || self.get(id, "/readyz") == (200, "ready\n".to_owned()));
     }
 
@@ -113,6 +114,10 @@ impl Cluster {
         let mut node = self.nodes.remove(&id).expect("it runs");
         node.signal(Signal::TERM);
         assert!(node.0.wait().expect("it ends").success());
+    }
+
+    pub(crate) fn freeze(&self, id: usize) {
+        self.nodes[&id].signal(Signal::STOP);
     }
 
     /// Kills a node and starts it on an empty disk.

@@ -208,7 +208,7 @@ pub struct Node {
     departed: Aside<SortedMap<Str, Traffic>>,
     /// What other leaders were asked for those who read figures.
     surveys: survey::Surveys,
-    quorum_reports: stop_check::QuorumReports,
+    probes: stop_check::Probes,
     /// How far an orderly stop has come.
     leaving: stop::Leaving,
     /// Whether the other controllers know what this one can do.
@@ -270,7 +270,7 @@ impl Node {
             agenda: Agenda::default(),
             departed: Aside::default(),
             surveys: survey::Surveys::default(),
-            quorum_reports: stop_check::QuorumReports::default(),
+            probes: stop_check::Probes::default(),
             leaving: stop::Leaving::default(),
             controller_registration: ControllerRegistration::default(),
         }
@@ -316,6 +316,7 @@ impl Node {
             Input::TokenChecked(ticket, checked) => api::token_checked(self, now, fx, ticket, checked),
             Input::Survey(number, partitions) => self.begin_survey(now, fx, number, partitions),
             Input::DescribeQuorum => self.request_quorum_report(now, fx),
+            Input::PingBrokers => self.ping_brokers(now, fx),
         }
         self.expire(now, fx);
         self.settle(now, fx);

@@ -47,7 +47,9 @@ pub(crate) enum PeerCall {
     /// Where logs begin or end, for the survey of this number.
     Ends(u64, End),
     /// The state of the quorum, for a stop check.
-    QuorumReport,
+    QuorumReport(u64),
+    /// Whether a broker serves requests, for a stop check.
+    Ping(u64),
 }
 
 /// The answer is lost; what was asked for may have happened or not.
@@ -133,7 +135,8 @@ impl Node {
             PeerCall::Shares(questions) => self.on_share_answer(now, fx, questions, answer),
             PeerCall::Verification(asked) => self.on_verification_answer(now, fx, asked, answer),
             PeerCall::Ends(number, end) => self.on_survey_answer(fx, number, end, answer),
-            PeerCall::QuorumReport => self.on_quorum_report(answer),
+            PeerCall::QuorumReport(number) => self.on_quorum_report(number, answer),
+            PeerCall::Ping(number) => self.on_ping(channel.node, number, answer.is_ok()),
         }
     }
 

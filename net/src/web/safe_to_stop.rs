@@ -2,6 +2,7 @@
 //!
 //! The route needs no authentication, so the response has counts and node ids, but no topic names.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use axum::http::header::CACHE_CONTROL;
@@ -10,12 +11,15 @@ use axum::response::{IntoResponse as _, Response};
 use klamm_core::client::operations::quorum::Liveness;
 use klamm_core::edge::Input;
 use klamm_core::node::Node;
+use klamm_core::types::BrokerId;
 use klamm_wire::ErrorCode;
 
 use super::Window;
 use crate::platform::Platform;
 
-/// The interval between two DescribeQuorum requests.
+/// How long brokers may take to respond to a ping.
+const PING_WAIT: Duration = Duration::from_millis(1_500);
+/// The interval between two requests.
 const POLL: Duration = Duration::from_millis(100);
 const NO_RESPONSE: &str = "the node does not respond";
 const NOT_AUTHORIZED: &str = "the controller denied DescribeQuorum; grant this node's principal the Describe permission on the cluster";
@@ -43,16 +47,32 @@ async fn reasons<P: Platform>(
     window: &Window<P>,
     accept_downtime: bool,
 ) -> Result<Vec<String>, &'static str> {
+    let silent = silent_brokers(window).await.ok_or(NO_RESPONSE)?;
     let liveness = liveness(window).await?;
     let view = window.look(Node::stop_view).await.ok_or(NO_RESPONSE)?;
-    Ok(view.reasons(liveness.as_ref(), accept_downtime).iter().map(ToString::to_string).collect())
+    Ok(view.reasons(silent, liveness.as_ref(), accept_downtime).iter().map(ToString::to_string).collect())
+}
+
+/// The active brokers that do not respond in time. `None` if this node does not respond.
+async fn silent_brokers<P: Platform>(window: &Window<P>) -> Option<BTreeSet<BrokerId>> {
+    let platform = window.platform();
+    let deadline = platform.now().monotonic.after(PING_WAIT);
+    let earlier = window.look(Node::probes_sent).await?;
+    loop {
+        window.send(Input::PingBrokers).await?;
+        platform.sleep_until(platform.now().monotonic.after(POLL)).await;
+        let silent = window.look(move |node| node.brokers_silent_after(earlier)).await?;
+        if silent.is_empty() || platform.now().monotonic >= deadline {
+            return Some(silent);
+        }
+    }
 }
 
 /// Collects reports of the quorum's leader until every node is confirmed or the time is up. `None` if no report came.
 async fn liveness<P: Platform>(window: &Window<P>) -> Result<Option<Liveness>, &'static str> {
     let platform = window.platform();
     let deadline = platform.now().monotonic.after(Duration::from_millis(Liveness::WINDOW_MS));
-    let earlier = window.look(Node::quorum_reports_requested).await.ok_or(NO_RESPONSE)?;
+    let earlier = window.look(Node::probes_sent).await.ok_or(NO_RESPONSE)?;
     let mut liveness: Option<Liveness> = None;
     loop {
         window.send(Input::DescribeQuorum).await.ok_or(NO_RESPONSE)?;

@@ -146,7 +146,8 @@ impl World {
             | Input::Negotiated(..)
             | Input::TokenChecked(..)
             | Input::Survey(..)
-            | Input::DescribeQuorum => {}
+            | Input::DescribeQuorum
+            | Input::PingBrokers => {}
         }
         process.proposed = proposed_by(&input);
         let worked = match &input {

@@ -61,6 +61,7 @@ impl SafeToStop {
     }
 
     fn check(&self, admin: &mut AdminSession) -> Result<Vec<Reason>, Failure> {
+        let responsive = admin.describe_apis_soon()?;
         let Some(nodes) = Nodes::watch(admin, false)? else {
             return Ok(StopCheck::new(self.id, None, BTreeSet::new()).reasons([]));
         };
@@ -73,6 +74,8 @@ impl SafeToStop {
         topics.retain(|_, topic| topic.partitions.values().any(|it| it.replicas.contains(&self.id)));
         let configs = topic_configs::read(admin, topics.keys(), ["min.insync.replicas"])?;
         let mut check = StopCheck::new(self.id, Some(&nodes.liveness), nodes.unfenced());
+        check.silent_brokers =
+            nodes.unfenced().into_iter().filter(|id| !responsive.contains_key(id)).collect();
         (check.hidden_topics, check.accept_downtime) = (hidden, self.accept_downtime);
         Ok(check.reasons(topics.iter().flat_map(|(topic, described)| {
             let min_insync_replicas = configs.get(topic).and_then(|[value]| value.as_ref()?.parse().ok());

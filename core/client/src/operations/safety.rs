@@ -39,6 +39,9 @@ pub struct StopCheck<'a> {
     pub liveness: Option<&'a Liveness>,
     /// The brokers that are neither fenced nor shutting down.
     pub active_brokers: BTreeSet<BrokerId>,
+    /// The brokers that did not respond to a request sent before `liveness` was collected. A broker that was killed and
+    /// restarted fetches metadata at once, but serves nothing and stays in its ISRs until its old session expires.
+    pub silent_brokers: BTreeSet<BrokerId>,
     /// The end offset of the metadata from which the partitions were read, where that is known.
     pub metadata_end: Option<Offset>,
     /// The number of topics that exist but could not be described.
@@ -55,7 +58,7 @@ pub enum Reason {
     NoActiveController,
     /// The metadata that was read is older than what the quorum has committed.
     StaleMetadata,
-    /// These brokers are not fenced, but do not fetch metadata. The ISRs may still list them.
+    /// These brokers are not fenced, but do not respond or do not fetch metadata. The ISRs may still list them.
     UnresponsiveBrokers(Vec<BrokerId>),
     /// This many topics could not be described.
     HiddenTopics(usize),
@@ -81,7 +84,15 @@ pub enum Reason {
 impl<'a> StopCheck<'a> {
     /// A check of `node` that accepts no downtime.
     pub fn new(node: BrokerId, liveness: Option<&'a Liveness>, active_brokers: BTreeSet<BrokerId>) -> Self {
-        Self { node, liveness, active_brokers, metadata_end: None, hidden_topics: 0, accept_downtime: false }
+        Self {
+            node,
+            liveness,
+            active_brokers,
+            silent_brokers: BTreeSet::new(),
+            metadata_end: None,
+            hidden_topics: 0,
+            accept_downtime: false,
+        }
     }
 
     /// All reasons not to stop the node; none if it is safe.
@@ -102,8 +113,12 @@ impl<'a> StopCheck<'a> {
         if self.metadata_end.is_some_and(|end| Some(end) < liveness.committed()) {
             reasons.push(Reason::StaleMetadata);
         }
-        let silent: Vec<_> =
-            self.active_brokers.iter().copied().filter(|id| !liveness.is_current(*id)).collect();
+        let silent: Vec<_> = self
+            .active_brokers
+            .iter()
+            .copied()
+            .filter(|id| !liveness.is_current(*id) || self.silent_brokers.contains(id))
+            .collect();
         if !silent.is_empty() {
             reasons.push(Reason::UnresponsiveBrokers(silent));
         }
@@ -209,8 +224,11 @@ impl fmt::Display for Reason {
             Self::StaleMetadata => write!(f, "this node's metadata is behind the controller's"),
             Self::UnresponsiveBrokers(ids) => {
                 let list = ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(",");
-                let subject = if ids.len() == 1 { "broker" } else { "brokers" };
-                write!(f, "{subject} {list} stopped fetching metadata, so the ISRs may be out of date")
+                let (subject, verb) = if ids.len() == 1 { ("broker", "is") } else { ("brokers", "are") };
+                write!(
+                    f,
+                    "{subject} {list} {verb} unresponsive but not fenced yet, so the ISRs may be out of date"
+                )
             }
             Self::HiddenTopics(count) => {
                 write!(f, "{} cannot be checked without the Describe permission", counted(*count, "topic"))

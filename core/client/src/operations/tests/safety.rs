@@ -110,6 +110,8 @@ fn missing_information_is_a_reason() {
         ["unknown_min_isr"]
     );
     assert_eq!(codes(&check.reasons([PartitionView { isr: &[], elr: &[2], ..healthy }])), ["offline"]);
+    let restarted = StopCheck { silent_brokers: BTreeSet::from([3]), ..check.clone() };
+    assert_eq!(restarted.reasons([healthy]), [Reason::UnresponsiveBrokers(vec![3])]);
 
     let mut new_leader = live.clone();
     new_leader.update(QuorumDescription { leader_epoch: 4, ..quorum(3, &[], 9_000) });
