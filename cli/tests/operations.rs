@@ -1,5 +1,6 @@
 //! Online operations on clusters of separate processes: resizing, throttles, stop checks and disk replacement.
 
+#[allow(dead_code, reason = "these tests build their commands themselves")]
 mod process;
 mod separate;
 
@@ -120,12 +121,15 @@ fn the_active_controller_is_decommissioned() {
     until("the upgrade succeeds", || cluster.run("cluster features --set kraft.version=1").status.success());
     let id = cluster.json("cluster status")["quorum"]["leader"].as_u64().expect("a leader");
 
-    cluster.expect(0, "acl add deny User:ANONYMOUS describe topic:hidden");
+    cluster.expect(0, "acl add deny User:alice describe topic:hidden");
+    cluster.as_alice = true;
     until("the ACL applies", || codes(&cluster, "cluster safe-to-stop 1") == ["hidden_topics"]);
     has(&cluster.expect(1, &format!("cluster unregister {id}")), "may not describe 1 topic");
     has(&cluster.expect(1, &format!("cluster decommission {id}")), "may not describe 1 topic");
-    cluster.expect(0, "acl remove deny User:ANONYMOUS describe topic:hidden");
-    until("the ACL is gone", || codes(&cluster, "cluster safe-to-stop 1") == ["too_few_replicas"]);
+    cluster.as_alice = false;
+    until("a super user sees the topic", || {
+        codes(&cluster, "cluster safe-to-stop 1") == ["too_few_replicas"]
+    });
 
     let mut command = cluster.spawn(&format!("cluster decommission {id} --wait"));
     let mut said =

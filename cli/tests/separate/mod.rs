@@ -5,17 +5,18 @@ use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
-use std::process::{Child, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::process::{klamm, run, stderr};
+use crate::process::{klamm, stderr};
 
 /// The highest node id.
-const NODES_MAX: usize = 5;
+const NODES_MAX: usize = 4;
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
 /// Waits for a condition.
 pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
@@ -45,23 +46,31 @@ impl Drop for Running {
 /// Nodes 1 to 3 are static voters. Topics have three replicas, of which two must be in sync.
 pub(crate) struct Cluster {
     nodes: BTreeMap<usize, Running>,
-    /// The client, controller and HTTP port of each node.
-    ports: Vec<[u16; 3]>,
+    /// The client, controller, HTTP and SASL port of each node.
+    ports: Vec<[u16; 4]>,
     /// The `process.roles` of nodes 1, 2, and so on.
     roles: Vec<&'static str>,
     directory: TempDir,
+    /// Run commands as alice, who is subject to ACLs, instead of a super user.
+    pub(crate) as_alice: bool,
 }
 
 impl Cluster {
     /// Starts the first `count` nodes and waits for them.
     pub(crate) fn start(roles: &[&'static str], count: usize) -> Self {
         let reserved: Vec<_> =
-            (0..3 * NODES_MAX).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
+            (0..4 * NODES_MAX).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
         let port = |at: usize| reserved[at].local_addr().expect("it is bound").port();
-        let ports = (0..NODES_MAX).map(|node| [0, 1, 2].map(|kind| port(3 * node + kind))).collect();
+        let ports = (0..NODES_MAX).map(|node| [0, 1, 2, 3].map(|kind| port(4 * node + kind))).collect();
         drop(reserved);
         let directory = TempDir::new().expect("a directory");
-        let mut cluster = Self { nodes: BTreeMap::new(), ports, roles: roles.to_vec(), directory };
+        let mut cluster =
+            Self { nodes: BTreeMap::new(), ports, roles: roles.to_vec(), directory, as_alice: false };
+        let alice = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
+             sasl.jaas.config={PLAIN} required username=\"alice\" password=\"secret\";\n"
+        );
+        fs::write(cluster.path("alice.properties"), alice).expect("a file");
         (1..=count).for_each(|id| cluster.launch(id));
         (1..=count).for_each(|id| cluster.wait_until_ready(id));
         cluster
@@ -73,8 +82,12 @@ impl Cluster {
 
     /// Starts a node without waiting for it.
     pub(crate) fn launch(&mut self, id: usize) {
-        let ([client, controller, http], roles) = (self.ports[id - 1], self.roles[id - 1]);
-        let listeners = [("broker", "PLAINTEXT", client), ("controller", "CONTROLLER", controller)];
+        let ([client, controller, http, sasl], roles) = (self.ports[id - 1], self.roles[id - 1]);
+        let listeners = [
+            ("broker", "PLAINTEXT", client),
+            ("broker", "USERS", sasl),
+            ("controller", "CONTROLLER", controller),
+        ];
         let listeners = listeners.iter().filter(|(role, ..)| roles.contains(role));
         let listeners: Vec<_> =
             listeners.map(|(_, name, port)| format!("{name}://127.0.0.1:{port}")).collect();
@@ -84,7 +97,10 @@ impl Cluster {
              controller.listener.names=CONTROLLER\ncontroller.quorum.voters={}\nlog.dirs={}\n\
              klamm.http.listener=127.0.0.1:{http}\ndefault.replication.factor=3\nmin.insync.replicas=2\n\
              offsets.topic.num.partitions=4\nallow.everyone.if.no.acl.found=true\n\
-             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
+             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+             super.users=User:ANONYMOUS\nsasl.enabled.mechanisms=PLAIN\ninter.broker.listener.name=PLAINTEXT\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+             listener.name.users.plain.sasl.jaas.config={PLAIN} required user_alice=\"secret\";\n",
             listeners.join(","),
             voters.join(","),
             self.path(&format!("data{id}")).display(),
@@ -131,20 +147,26 @@ impl Cluster {
         format!("CONTROLLER://127.0.0.1:{}", self.ports[id - 1][1])
     }
 
-    /// The addresses of the running brokers.
-    pub(crate) fn bootstrap(&self) -> String {
+    /// A command for the running brokers. Its arguments are separated by blanks.
+    fn command(&self, arguments: &str) -> Command {
         let brokers = self.nodes.keys().filter(|id| self.roles[*id - 1].contains("broker"));
-        brokers.map(|id| format!("127.0.0.1:{}", self.ports[id - 1][0])).collect::<Vec<_>>().join(",")
+        let port = |id: &usize| self.ports[id - 1][if self.as_alice { 3 } else { 0 }];
+        let bootstrap: Vec<_> = brokers.map(|id| format!("127.0.0.1:{}", port(id))).collect();
+        let mut command = klamm(&arguments.split(' ').collect::<Vec<_>>());
+        command.args(["--bootstrap-server", &bootstrap.join(",")]);
+        if self.as_alice {
+            command.arg("--command-config").arg(self.path("alice.properties"));
+        }
+        command
     }
 
-    /// Starts a command in the background. Its arguments are separated by blanks.
+    /// Starts a command in the background.
     pub(crate) fn spawn(&self, command: &str) -> Running {
-        let line = format!("{command} --bootstrap-server {}", self.bootstrap());
-        Running(klamm(&line.split(' ').collect::<Vec<_>>()).spawn().expect("it runs"))
+        Running(self.command(command).spawn().expect("it runs"))
     }
 
     pub(crate) fn run(&self, command: &str) -> Output {
-        run(&format!("{command} --bootstrap-server {}", self.bootstrap()).split(' ').collect::<Vec<_>>())
+        self.command(command).output().expect("it runs")
     }
 
     /// The stdout and stderr of a command that must end with this exit code.
