@@ -292,6 +292,24 @@ fn a_scan_ends_at_the_first_invalid_batch() {
     }
 }
 
+/// Goal: a changed byte in the metadata log never changes the metadata: the copy ends before its batch, or the byte is outside the CRC.
+#[test]
+fn a_damaged_metadata_batch_ends_the_copy() {
+    let (records, mut rng) = (cluster(&[1]), Rng::new(3));
+    let (last, before) = records.split_last().expect("several records");
+    let (start, whole) = (copy_of(1, before), copy_of(1, &records));
+    let valid = batch(start.end(), 1, &last.encode_framed().expect("a known version"));
+    for at in 0..valid.len() {
+        let (mut copy, mut changed) = (start.clone(), valid.to_vec());
+        changed[at] ^= 1 << rng.below(8);
+        let result = copy.append(&changed.into());
+        assert!(
+            copy == start || result.is_ok() && (12..16).contains(&at) && copy.image() == whole.image(),
+            "changed at {at}"
+        );
+    }
+}
+
 /// Goal: an invalid batch is damage below the synced offset, and an interrupted write from there on.
 #[test]
 fn only_synced_records_can_be_damaged() {

@@ -38,6 +38,7 @@ pub struct MetadataCopy {
     membership: Membership,
     end: Offset,
     epoch: LeaderEpoch,
+    timestamp_ms: Option<i64>,
     stored: Option<StoredState>,
     /// Why the copy holds less than it once did.
     pub damage: Option<String>,
@@ -55,6 +56,7 @@ impl MetadataCopy {
             membership,
             end: 0,
             epoch: 0,
+            timestamp_ms: None,
             stored: None,
             damage: None,
         }
@@ -135,6 +137,7 @@ impl MetadataCopy {
             }
         }
         (self.end, self.epoch) = (batch.last_offset() + 1, batch.partition_leader_epoch());
+        self.timestamp_ms = Some(batch.max_timestamp());
         Ok(())
     }
 
@@ -157,6 +160,11 @@ impl MetadataCopy {
     /// The epoch of the last record.
     pub fn epoch(&self) -> LeaderEpoch {
         self.epoch
+    }
+
+    /// When the last batch was written, in milliseconds since 1970; `None` if the copy ends with its snapshot.
+    pub fn timestamp_ms(&self) -> Option<i64> {
+        self.timestamp_ms
     }
 
     /// The highest epoch that the node has seen, in the log or in an election.

@@ -8,6 +8,7 @@ import os
 import re
 import shutil
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import cross, install
@@ -229,6 +230,23 @@ def one_node_restored(site):
     assert voters(site) == [1, 2, 3]
 
 
+def restored_voter_does_not_vote(site):
+    """Nodes 2 and 3 commit a topic. If the restored node 3 voted for node 1, which lacks it, the topic would be lost."""
+    first, second, third = site.machines.values()
+    first.systemctl("stop", "klamm")
+    site.klamm("topic", "create", "late", "-r", "2")
+    second.kill()
+    third.lose()
+    site.klamm("backup", "restore", "backups/monday", "--config", third.config)
+    for machine in (first, third):
+        machine.systemctl("start", "--no-block", "klamm")
+    # Long enough for several elections. A shorter wait could only miss a bug, not invent one.
+    time.sleep(8)
+    assert not first.is_ready() and not third.is_ready(), "the restored node has helped to elect a leader"
+    site.start_all()
+    assert "late" in site.klamm("topic", "list")
+
+
 def lose_everything(site):
     """What was acknowledged after the backup is announced as lost, and clients are to be restarted."""
     site.stop_load()
@@ -269,7 +287,6 @@ def development_cluster_restored(site):
             finally:
                 process.terminate()
     with_cluster("klamm-data", "produce", "greetings", text="hello\n")
-    shutil.rmtree(site.path("backups"), ignore_errors=True)
     site.run(backup("Restore a cluster", 3))
     assert with_cluster("restored-data", "consume", "greetings", "--from-beginning", "--exit-at-end") == "hello\n"
 
@@ -321,8 +338,8 @@ SCENARIOS = {
         first_look, node_user_replaced, broker_restarted, disk_failed, records_damaged, disk_full, quorum_lost, controller_disk_replaced,
         hanging_transaction, broker_gone]),
     "backups": ({"several_disks": True}, [
-        cold_backup, metadata_from_backup, one_node_restored, cluster_restored, rolling_backup_restored, development_cluster_restored]),
-    "static voters": ({}, [disk_failed, quorum_lost, quorum_lost_on_one_machine, rolling_restart]),
+        cold_backup, restored_voter_does_not_vote, metadata_from_backup, one_node_restored, cluster_restored, rolling_backup_restored]),
+    "static voters": ({}, [disk_failed, quorum_lost, quorum_lost_on_one_machine, rolling_restart, development_cluster_restored]),
     "four brokers": ({"several_disks": True, "dynamic": True}, [
         broker_added, broker_ahead_of_the_controller, only_a_broker_survives, broker_removed]),
 }

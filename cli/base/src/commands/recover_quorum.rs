@@ -19,6 +19,7 @@ use crate::offline::{printable, report, shown};
 use crate::render::{joined, print_json, print_line, print_table};
 use crate::stopping::StopRequest;
 use crate::users::NewUser;
+use crate::when::show_time;
 
 const CANNOT: &str = "cannot recover the quorum";
 
@@ -240,12 +241,15 @@ fn print_report(context: &Context, plan: &Plan<'_>, states: &[NodeState]) {
         printable(&assessment.cluster_id.text()),
         joined(&plan.voters)
     ));
+    let time =
+        assessment.metadata.timestamp_ms().map(|ms| format!(" ({})", show_time(ms))).unwrap_or_default();
     print_line(&format!(
-        "It continues from the metadata of node {}, which ends at offset {}. Later changes to topics, users, ACLs and \
-         configurations are lost, and so are records that only the lost nodes had.",
+        "It continues from the metadata of node {}, which ends at offset {}{time}.",
         assessment.source,
         assessment.metadata.end()
     ));
+    print_line("Changes to topics, users, ACLs and configurations after that point are lost.");
+    print_line("Records written after that point are lost unless one of these nodes has them.");
     report::print_partitions(context, assessment);
     report::print_list("Warning: ", &warnings(plan, states));
     print_line("");

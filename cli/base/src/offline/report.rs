@@ -11,7 +11,10 @@ const SHOWN_MAX: usize = 20;
 
 /// Every coverage, with what it means for the records.
 const COVERAGES: [(Coverage, &str); 5] = [
-    (Coverage::Intact, "an in-sync replica has every committed record"),
+    (
+        Coverage::Intact,
+        "a replica from the ISR or ELR has every record committed up to the end of the metadata",
+    ),
     (
         Coverage::NotExamined,
         "their in-sync replicas are on nodes that were not given; if those disks are gone, records are lost",
@@ -110,7 +113,10 @@ pub(crate) fn assessment_json(assessment: &Assessment<'_>) -> Value {
         .map(|(node, name)| json!({ "node_id": node, "topic": &*name.topic, "partition": name.partition }));
     json!({
         "cluster_id": assessment.cluster_id.to_string(),
-        "metadata": { "node_id": assessment.source, "end_offset": assessment.metadata.end(), "epoch": assessment.metadata.epoch() },
+        "metadata": {
+            "node_id": assessment.source, "end_offset": assessment.metadata.end(),
+            "epoch": assessment.metadata.epoch(), "timestamp_ms": assessment.metadata.timestamp_ms(),
+        },
         "missing_nodes": assessment.missing_nodes,
         "partitions": assessment.partitions.iter().map(partition).collect::<Value>(),
         "unknown_replicas": unknown.collect::<Value>(),

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use klamm_core::recovery::files::{self, METADATA_LOG, RECOVERY_POINTS, RESTORE_MARKER};
-use klamm_core::recovery::{Coverage, NodeState, Plan, Sources};
+use klamm_core::recovery::{Coverage, NodeState, Plan, Sources, assess};
 use klamm_net::cluster::Layout;
 use klamm_wire::Uuid;
 use serde_json::{Value, json};
@@ -333,22 +333,38 @@ impl Restored {
             );
             warnings.extend(report::unknown_replicas(&plan.assessment));
         } else {
-            lines.push("This is only a part of the cluster. A restored node neither leads nor votes until it has caught up with the others.".into());
-            lines.push("If the rest of the cluster is running, start the node.".into());
-            let is_voter = |it: &&NodeState| {
-                it.is_controller && it.metadata.iter().any(|copy| copy.recorded_voters().is_some())
-            };
-            let voters = states.iter().filter(is_voter);
-            lines.extend(
-                voters.map(|it| {
-                    format!("Then make it a voter again: klamm cluster replace-controller {}", it.id)
-                }),
-            );
-            lines.push("If you are restoring the whole cluster, restore every node, then run `klamm storage recover-quorum` before you start any.".into());
+            lines.extend(next_steps(states));
         }
         json["whole_cluster"] = plan.is_some().into();
         json["nodes"] = states.iter().map(report::node_json).collect();
         json["warnings"] = json!(warnings);
         Self { lines, warnings, json }
     }
+}
+
+/// What to do with nodes that were restored without the rest of their cluster.
+fn next_steps(states: &[NodeState]) -> Vec<String> {
+    let mut lines = vec![
+        "This is only a part of the cluster. A restored node neither leads nor votes until it has caught up."
+            .to_owned(),
+    ];
+    let assessment = assess(Sources::new(states)).ok();
+    let voters = assessment.as_ref().map_or(&[][..], |assessment| &assessment.voters);
+    let restored: Vec<i32> = states.iter().map(|state| state.id).filter(|id| voters.contains(id)).collect();
+    if !restored.is_empty() && restored.len() * 2 >= voters.len() {
+        lines.push(
+            "The other voters are not a majority. Stop all nodes and run `klamm storage recover-quorum`."
+                .into(),
+        );
+        return lines;
+    }
+    lines.push("If the rest of the cluster is running, start the node.".into());
+    if assessment.is_some_and(|assessment| assessment.metadata.recorded_voters().is_some()) {
+        let replace = |id| format!("Then make it a voter again: klamm cluster replace-controller {id}");
+        lines.extend(restored.iter().map(replace));
+    }
+    lines.push(
+        "To restore the whole cluster, restore every node, then run `klamm storage recover-quorum`.".into(),
+    );
+    lines
 }
