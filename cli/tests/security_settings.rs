@@ -172,6 +172,28 @@ fn java_options_are_honoured_refused_or_named() {
     assert!(starts && text.contains("-Xmx1G") && text.contains("keyStorePassword"), "{text}");
 }
 
+/// Goal: Java's default truststore replaces the system's CAs, in a broker and in a client.
+#[test]
+fn javas_default_truststore_applies() {
+    let node = Node::new();
+    let directory = node.work.path();
+    assert!(output(klamm(&["storage", "certificates"]).current_dir(directory)).status.success());
+    let store = |name: &str| directory.join("certificates").join(name).display().to_string();
+    let keystore = format!("ssl.keystore.location={}", store("server.pem"));
+    let options = format!(
+        "-Djavax.net.ssl.trustStore={} -Djavax.net.ssl.trustStorePassword=changeit",
+        store("truststore.p12")
+    );
+    let map = "listener.security.protocol.map=MAIN:SSL,OUTSIDE:SSL,CONTROLLER:PLAINTEXT";
+    let serve = || node.serve(&format!("{map}\n{keystore}\nssl.client.auth=required"));
+    assert_refused(serve().env("KAFKA_OPTS", "-Djavax.net.ssl.trustStore=/no/such/store"), "/no/such/store");
+    let _broker = Broker::spawn(serve().env("KAFKA_OPTS", &options));
+    let client = || node.client(0, "", &format!("security.protocol=SSL\n{keystore}"));
+    let trusting = output(client().env("JAVA_TOOL_OPTIONS", &options));
+    assert!(trusting.status.success(), "{}", stderr(&trusting));
+    assert!(!output(&mut client()).status.success());
+}
+
 /// Goal: keys that Kafka would ignore, or that name a class, stop the start; and a broken line shows no secret.
 #[test]
 fn keys_that_would_be_ignored_are_refused() {

@@ -21,6 +21,7 @@ use klamm_wire::batch::Codec;
 use klamm_wire::{Secret, Str};
 
 use crate::exit::{Exit, Failure};
+use crate::java_options::{TRUSTSTORE_KEYS, default_truststore};
 use crate::properties::Properties;
 use crate::tokens::{self, Tokens};
 
@@ -270,7 +271,13 @@ impl ClientProperties {
             return Ok(None);
         }
         let refused = |why: String| Failure::new(Exit::Usage, "cannot speak TLS", why);
-        let settings = TlsSettings::read(|key| self.get(key).map(|value| (key.into(), value)));
+        let has_truststore =
+            TRUSTSTORE_KEYS.iter().any(|key| self.get(key).is_some_and(|value| !value.is_empty()));
+        let defaults =
+            if has_truststore { Vec::new() } else { default_truststore(klamm_net::java::options()) };
+        let default = |key: &str| defaults.iter().find(|(name, _)| *name == key).map(|(_, value)| *value);
+        let settings =
+            TlsSettings::read(|key| default(key).or(self.get(key)).map(|value| (key.into(), value)));
         let settings = settings.map_err(|errors| {
             refused(errors.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
         })?;

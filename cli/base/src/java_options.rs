@@ -122,6 +122,23 @@ pub(crate) fn check(options: &Options, features: Features) -> Result<Vec<Unused>
     Ok(unused)
 }
 
+/// The keys that configure a truststore.
+pub(crate) const TRUSTSTORE_KEYS: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
+
+/// Java's default truststore as `ssl.truststore.*` keys, if the options replace it. Kafka uses it where no truststore is configured.
+pub(crate) fn default_truststore(options: &Options) -> Vec<(&'static str, &str)> {
+    let value = |suffix: &str| {
+        options.property(&format!("javax.net.ssl.trustStore{suffix}")).filter(|it| !it.is_empty())
+    };
+    let Some(file) = value("") else { return Vec::new() };
+    // Java reads JKS and PKCS12 under either type, so the content decides.
+    Vec::from([
+        (TRUSTSTORE_KEYS[0], file),
+        ("ssl.truststore.password", value("Password").unwrap_or_default()),
+        ("ssl.truststore.type", ""),
+    ])
+}
+
 /// The file that MIT Kerberos reads.
 fn kerberos_configuration() -> String {
     std::env::var("KRB5_CONFIG").unwrap_or_else(|_| "/etc/krb5.conf".to_owned())

@@ -30,6 +30,8 @@ pub struct KafkaServerStart {
 
 impl KafkaServerStart {
     pub(crate) fn run(self, context: &Context) -> Outcome {
+        // Before anything looks up a Java option as a tool would.
+        klamm_net::java::server_options();
         if self.daemon {
             return self.detach();
         }

@@ -220,6 +220,12 @@ impl Bitnami {
             return Err(refused(format!("{CLIENT_USERS} is set, but no listener uses SASL"))
                 .next("change KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP, or remove the variable"));
         }
+        for [user, _] in [BROKER, CONTROLLER]
+            .into_iter()
+            .filter(|[user, _]| listeners.is_empty() && self.get(user).is_some())
+        {
+            notes.push(Note::warning(user.to_owned(), "no listener uses SASL"));
+        }
         let mut scram = BTreeMap::new();
         let mut entries = Vec::new();
         let between = config.inter_broker_listener_name().unwrap_or_default().to_lowercase();

@@ -40,9 +40,11 @@ const PASSWORDS: [(&str, &str); 3] = [
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
 ];
 
-/// The variables of this process. A value that is not UTF-8 is read as ISO-8859-1, like a file.
+/// The variables of this process. A value that is not UTF-8 is read as ISO-8859-1, like a file. The carriage return that an
+/// environment file with CRLF line ends leaves is dropped.
 pub(super) fn variables() -> Variables {
-    let decoded = |text: std::ffi::OsString| text::decode(text.as_encoded_bytes());
+    let decoded =
+        |text: std::ffi::OsString| text::decode(text.as_encoded_bytes()).trim_end_matches('\r').to_owned();
     std::env::vars_os().map(|(name, value)| (decoded(name), decoded(value))).collect()
 }
 

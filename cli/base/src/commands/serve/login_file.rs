@@ -4,7 +4,7 @@
 //! They are never mixed. Kafka: `JaasContext.loadServerContext`.
 
 use klamm_core::config::Config;
-use klamm_core::security::jaas::{self, SCRAM};
+use klamm_core::security::jaas::{self, KERBEROS, SCRAM};
 use klamm_core::security::sasl::Mechanism;
 use klamm_net::java::Options;
 
@@ -141,6 +141,16 @@ pub(super) fn entries(
         );
         notes.push(Note::warning(format!("{mechanism} on listener {}", listener.name), why));
         entries.push((format!("listener.name.{}.{ENABLED}", listener.name), others.join(",")));
+    }
+    for section in file.sections.keys().filter(|section| file.has_module(section, KERBEROS)) {
+        let mechanisms: Vec<Mechanism> =
+            uses.iter().filter(|(_, _, used)| **used == **section).map(|(_, it, _)| *it).collect();
+        if !mechanisms.is_empty() && !mechanisms.contains(&Mechanism::Gssapi) {
+            notes.push(Note::warning(
+                format!("the Krb5LoginModule of section {section}"),
+                "GSSAPI is not enabled there",
+            ));
+        }
     }
     entries.sort();
     entries.dedup();

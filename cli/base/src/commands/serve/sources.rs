@@ -13,12 +13,12 @@ use super::first_start::{self, FirstStart};
 use super::login_file::{self, SaslListener, get};
 use crate::exit::{Exit, Failure};
 use crate::jaas::JaasFile;
-use crate::java_options::{self, Features};
+use crate::java_options::{self, Features, TRUSTSTORE_KEYS};
 use crate::properties::Properties;
 use crate::secrets;
 
-/// Where Kafka's image looks for a mounted file.
-const MOUNTED: &str = "mnt/shared/config/server.properties";
+/// Where Kafka's image looks for a mounted file, and where it has the default one, which a mount can replace.
+const MOUNTED: [&str; 2] = ["mnt/shared/config/server.properties", "etc/kafka/docker/server.properties"];
 /// The value of `KAFKA_LOG_DIRS` in Klamm's image.
 const IMAGE_LOG_DIRS: &str = "/var/lib/klamm";
 
@@ -99,9 +99,12 @@ impl Sources {
     }
 
     fn read_environment(&mut self, request: &Request<'_>, bitnami: Option<&Bitnami>) -> Result<(), Failure> {
-        let mounted = [Some(request.root.join(MOUNTED)), bitnami::mounted(request.root, "server.properties")];
+        let mounted = MOUNTED
+            .map(|file| request.root.join(file))
+            .into_iter()
+            .chain(bitnami::mounted(request.root, "server.properties"));
         let mut files: Vec<PathBuf> = request.file.map(Path::to_owned).into_iter().collect();
-        for file in mounted.into_iter().flatten().filter(|file| file.exists()) {
+        for file in mounted.filter(|file| file.exists()) {
             match files.first() {
                 Some(first) if first.canonicalize().ok() != file.canonicalize().ok() => {
                     let why = format!("{} is mounted too, and would be ignored", file.display());
@@ -125,7 +128,16 @@ impl Sources {
                 variables.insert("log.dirs".to_owned(), volume.join("data").display().to_string());
             }
         }
-        variables.extend(bitnami.map(Bitnami::entries).transpose()?.unwrap_or_default());
+        for (key, value) in bitnami.map(Bitnami::entries).transpose()?.unwrap_or_default() {
+            if is_security_key(&key) && variables.get(&key).is_some_and(|other| *other != value) {
+                let why =
+                    format!("a KAFKA_CFG_* variable and a KAFKA_* variable give different values for {key}");
+                return Err(
+                    Failure::new(Exit::Usage, "cannot use the environment", why).next("remove one of them")
+                );
+            }
+            variables.insert(key, value);
+        }
         entries.extend(variables.into_iter().map(|(key, value)| Property { key, value, line: 0 }));
         let name = match files.first() {
             Some(file) => format!("{} with the environment", file.display()),
@@ -161,6 +173,18 @@ impl Sources {
         for (key, value) in defaults {
             if get(&self.properties, &key).is_none() {
                 self.properties.push(key, value);
+            }
+        }
+    }
+
+    fn add_default_truststore(&mut self, config: &Config, options: &Options) {
+        for (listener, _) in config.secured_listeners.iter().filter(|(_, protocol)| protocol.uses_tls()) {
+            let own = |key: &str| format!("listener.name.{}.{key}", listener.to_lowercase());
+            let value = |key: &str| get(&self.properties, &own(key)).or(get(&self.properties, key));
+            if TRUSTSTORE_KEYS.iter().all(|key| value(key).is_none_or(str::is_empty)) {
+                for (key, value) in java_options::default_truststore(options) {
+                    self.properties.push(own(key), value.to_owned());
+                }
             }
         }
     }
@@ -205,6 +229,7 @@ impl Sources {
                 "Kafka's scripts do not read it either; use KAFKA_OPTS",
             ));
         }
+        self.add_default_truststore(config, request.options);
         login_file::check_texts(&self.properties, &listeners, request.options)?;
         if let Some(file) = file {
             let entries =
@@ -267,9 +292,11 @@ mod tests {
     /// Goal: a mounted file counts, below the variables but above the image's default.
     #[test]
     fn mounted_files_are_read() {
-        for place in
-            [MOUNTED, "bitnami/kafka/config/server.properties", "opt/bitnami/kafka/config/server.properties"]
-        {
+        for place in [
+            MOUNTED[0],
+            "bitnami/kafka/config/server.properties",
+            "opt/bitnami/kafka/config/server.properties",
+        ] {
             let root = tempfile::tempdir().expect("a directory");
             mount(root.path(), place, "listeners=SSL://:1\nnode.id=1\nlog.dirs=/data\n");
             let sources = gather(root.path(), &[("KAFKA_NODE_ID", "2"), ("KAFKA_LOG_DIRS", IMAGE_LOG_DIRS)])
