@@ -485,7 +485,7 @@ mod tests {
             told.into_iter().map(|(_, _, data)| data.partition_index).collect()
         };
         assert_eq!(told(&mut sessions, false, answers(5, &[])), [1, 2, 3], "everything is news");
-        assert_eq!(told(&mut sessions, false, answers(5, &[])), []);
+        assert_eq!(told(&mut sessions, false, answers(5, &[])), [0; 0]);
         assert_eq!(told(&mut sessions, true, answers(5, &[])), [1, 2, 3], "it has asked for all");
         assert_eq!(told(&mut sessions, false, answers(5, &[1])), [1]);
         assert_eq!(told(&mut sessions, false, answers(6, &[])), [1, 2, 3]);
@@ -556,7 +556,7 @@ mod tests {
         let (key, _) = begin(&mut sessions, &request(0, 0, &[1, 2, 3]));
         let SessionKey::Session { id, .. } = key else { panic!("there is room") };
         [1, 2, 3].into_iter().for_each(|partition| sessions.rest(key, at(partition)));
-        assert_eq!(begin(&mut sessions, &request(id, 1, &[])).1, []);
+        assert_eq!(begin(&mut sessions, &request(id, 1, &[])).1, [0; 0]);
         assert!(sessions.has_resting(key));
         let woken = sessions.wake(at(2));
         assert_eq!(woken.iter().map(|woken| woken.fetch.partition).collect::<Vec<_>>(), [2]);

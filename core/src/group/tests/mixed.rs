@@ -182,10 +182,10 @@ fn who_waits_for_the_old_rebalance_joins_again() {
     let id = shard.member_id();
     let ticket = shard.send_join(&Joining::of(&id));
     assert!(shard.joined(ticket).is_none());
-    assert_eq!(shard.join_consumers("c").1, []);
+    assert_eq!(shard.join_consumers("c").1, [0; 0]);
     let refused = shard.joined(ticket).expect("the rebalance is over");
     assert_eq!((refused.error_code, &refused.member_id), (ErrorCode::REBALANCE_IN_PROGRESS, &id));
-    assert_eq!(shard.rejoin(&id, &[]).1, [], "the others hold everything");
+    assert_eq!(shard.rejoin(&id, &[]).1, [0; 0], "the others hold everything");
     shard.rejoin(&ids[0], &[]);
     shard.rejoin(&ids[1], &[]);
     assert_eq!(shard.describe_consumers().members.len(), 4);
@@ -441,7 +441,7 @@ fn a_static_member_keeps_what_it_had_when_the_group_changes() {
     let id = shard.member_id();
     shard.send_join(&Joining::of(&id).owning(&[]));
     assert_eq!(shard.join(&Joining::instance("one").owning(&[])).error_code, ErrorCode::NONE);
-    assert_eq!(shard.join_consumers("c").1, [], "everything has an owner");
+    assert_eq!(shard.join_consumers("c").1, [0; 0], "everything has an owner");
     let members = shard.describe_consumers().members;
     let one = members.iter().find(|member| member.instance_id.is_some()).expect("it is a member");
     assert_eq!(one.assignment.topic_partitions[0].partitions, [0, 1, 2, 3]);
@@ -457,7 +457,7 @@ fn a_group_changes_whatever_assignor_comes_next() {
     shard.assign(&ids[..1], generation, &[&[0, 1, 2, 3]]);
     let waiting = shard.send_join(&Joining::of(&ids[1]).protocols(&["sticky"]));
     assert!(shard.joined(waiting).is_none());
-    assert_eq!(shard.join_consumers("c").1, [], "everything has an owner");
+    assert_eq!(shard.join_consumers("c").1, [0; 0], "everything has an owner");
     assert_eq!(shard.describe_consumers().members.len(), 3);
 }
 

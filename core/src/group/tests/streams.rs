@@ -274,7 +274,7 @@ fn a_shutdown_is_told_to_everybody() {
         assert_eq!(shard.step(beating("b", 3, &[])).2, [4], "also when a is gone");
     }
     shard.pass(50_000);
-    assert_eq!(shard.step(joining("c")).2, [], "that was another application");
+    assert_eq!(shard.step(joining("c")).2, [0; 0], "that was another application");
 }
 
 /// Goal: `group.streams.max.size` bounds the members, and nobody who is in is thrown out.

@@ -157,7 +157,11 @@ mod tests {
             let all: Vec<_> = (0..kinds + 10).map(u64::to_be_bytes).collect();
             let expected: Vec<_> = all.iter().map(|key| model.get(key).copied()).collect();
             assert_eq!(keys.newest(all.iter().map(|key| &key[..])), expected, "seed {seed}");
-            assert_eq!(keys.len, keys.shards.iter().flatten().map(|run| run.len()).sum(), "seed {seed}");
+            assert_eq!(
+                keys.len,
+                keys.shards.iter().flatten().map(|run| run.len()).sum::<usize>(),
+                "seed {seed}"
+            );
         }
     }
 

@@ -316,7 +316,7 @@ fn voters_are_told_who_leads() {
     node.request(1, 18, fetch(3, epoch, 0, 0));
     node.request(1, 18, fetch(2, epoch, 0, 0));
     node.wait_ms(99);
-    assert_eq!(told(&mut node), [], "it fetches");
+    assert_eq!(told(&mut node), [0; 0], "it fetches");
     node.wait_ms(10);
     assert_eq!(told(&mut node), [3], "it is silent, and has answered the last time");
 }
