@@ -210,6 +210,8 @@ pub enum Input {
     DescribeQuorum,
     /// Send an empty request to every other active broker. The node notes the responses for `Node::brokers_silent_after`.
     PingBrokers,
+    /// The stores of an [`Effect::CheckStores`] were opened; the error says why the change is refused.
+    StoresChecked(Ticket, Result<(), Str>),
 }
 
 /// What follows from a client's message of GSSAPI.
@@ -258,6 +260,9 @@ pub enum Effect {
     Surveyed(u64, Vec<(TopicIdPartition, EndOffsets)>),
     /// From now on a logger tells as much as this level says; without one it follows [`ROOT_LOGGER`](crate::loggers::ROOT_LOGGER).
     SetLogLevel(&'static str, Option<Level>),
+    /// Validate the stores that these listeners would have after a change, without using them, and answer with
+    /// [`Input::StoresChecked`].
+    CheckStores(Ticket, Vec<(Str, StoreTexts)>),
 }
 
 /// The list effects are appended to.

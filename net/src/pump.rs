@@ -373,12 +373,23 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                     }
                 });
             }
+            Effect::CheckStores(ticket, changes) => {
+                let (platform, tls, answers) =
+                    (self.platform.clone(), self.peers.tls.clone(), self.answers.clone());
+                self.platform.spawn(async move {
+                    let checked = platform.compute(move || tls.check_changes(&changes)).await;
+                    if let Some(inputs) = answers.upgrade() {
+                        let _ = inputs.send(Arrival::Input(Input::StoresChecked(ticket, checked))).await;
+                    }
+                });
+            }
             Effect::ExchangeStores(listener, changes) => {
                 if let Some(tls) = self.peers.tls.listener(&listener) {
+                    tls.want(changes);
                     let platform = self.platform.clone();
                     self.platform.spawn(async move {
                         let now_ms = platform.now().wall_ms;
-                        platform.compute(move || tls.exchange(&listener, &changes, now_ms)).await;
+                        platform.compute(move || tls.exchange(&listener, now_ms)).await;
                     });
                 }
             }

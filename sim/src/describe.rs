@@ -50,6 +50,9 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::Negotiated(ticket, Err(reason)) => {
             format!("Kerberos refuses c{}: {reason}", ticket.connection.0)
         }
+        Input::StoresChecked(ticket, _) => {
+            format!("the stores named by c{} were checked", ticket.connection.0)
+        }
         Input::TokenChecked(ticket, checked) => format!("the token of c{}: {checked:?}", ticket.connection.0),
         Input::Survey(_, partitions) => format!("is asked where {} logs end", partitions.len()),
         Input::DescribeQuorum => "requests the state of the quorum".into(),
@@ -77,6 +80,7 @@ pub(crate) fn effect(effect: &Effect, machines: &[Machine]) -> String {
         Effect::Job(_) => "computes".to_owned(),
         Effect::Observe(event) => format!("{event:?}"),
         Effect::Halt(reason) => format!("halts: {reason:?}"),
+        Effect::CheckStores(ticket, _) => format!("checks the stores named by c{}", ticket.connection.0),
         Effect::ExchangeStores(listener, _) => format!("opens the stores of listener {listener} anew"),
         Effect::MeasureWork(is_wanted) => format!("wants to know how long requests take: {is_wanted}"),
         Effect::Negotiate(ticket, ..) => format!("asks Kerberos about c{}", ticket.connection.0),

@@ -11,7 +11,10 @@ use klamm_wire::messages::describe_configs_response::{
 use klamm_wire::messages::{DescribeConfigsRequest, DescribeConfigsResponse, Response};
 
 use super::broker_loggers;
-use crate::config::{Config, Entry, Kind, Source, describe_broker, describe_group, describe_topic};
+use crate::config::{
+    Config, Entry, Kind, ListenerEntry, Source, describe_broker, describe_group, describe_listeners,
+    describe_topic,
+};
 use crate::connection::Call;
 use crate::controller::{Refusal, check_name, check_resource};
 use crate::edge::Effects;
@@ -48,12 +51,19 @@ fn describe(
             Err(refusal) => (refusal.code, refusal.text(), Vec::new()),
         };
         let configs = entries.into_iter().filter(|entry| is_asked(asked, entry.name));
+        let mut configs: Vec<_> = configs.map(|entry| to_wire(entry, request)).collect();
+        if resource.kind == BROKER_RESOURCE && !resource.name.is_empty() && error_code == ErrorCode::NONE {
+            let keys = describe_listeners(config, image.overrides(&Resource::broker(config.node_id)));
+            let keys = keys.into_iter().filter(|key| is_asked(asked, &key.name));
+            configs.extend(keys.map(|key| listener_to_wire(key, request)));
+            configs.sort_by(|one, other| one.name.cmp(&other.name));
+        }
         DescribeConfigsResult {
             error_code,
             error_message,
             resource_type: asked.resource_type,
             resource_name: asked.resource_name.clone(),
-            configs: configs.map(|entry| to_wire(entry, request)).collect(),
+            configs,
         }
     };
     let results = request.resources.iter().map(result).collect();
@@ -108,6 +118,14 @@ fn only_of_cluster(entry: &mut Entry) -> bool {
     entry.value = Some(own.value.clone());
     entry.source = Source::Cluster;
     true
+}
+
+fn listener_to_wire(key: ListenerEntry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+    let mut described = to_wire(key.entry, request);
+    for synonym in described.synonyms.iter_mut().take(key.own_synonyms) {
+        synonym.name = key.name.clone();
+    }
+    DescribeConfigsResourceResult { name: key.name, ..described }
 }
 
 fn to_wire(entry: Entry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {

@@ -80,7 +80,7 @@ fn is_throttled_rate(name: &str) -> bool {
 pub(crate) fn check_broker(name: &str, text: &str) -> Result<(), ConfigError> {
     check_broker_alterable(name)?;
     if store_of_listener(name).is_some() {
-        return Ok(()); // whoever opens it finds out
+        return Ok(()); // validated by the broker that opens the store
     }
     if is_throttled_rate(name) {
         let checked = value::parse_checked(Kind::Long, Check::at_least(0), text);
@@ -95,6 +95,13 @@ pub(crate) fn check_broker(name: &str, text: &str) -> Result<(), ConfigError> {
     known_key(name).expect("what can be changed is in one of the tables").check(text)
 }
 
+/// Whether a name is a broker key behind `listener.name.NAME.`, and perhaps a SASL mechanism.
+fn is_key_of_listener(name: &str) -> bool {
+    let mut endings = name.match_indices('.').skip(2).map(|(dot, _)| &name[dot + 1..]);
+    name.starts_with("listener.name.")
+        && endings.any(|key| known_key(key).is_some() || broker_key(key).is_some())
+}
+
 /// Whether the broker key can be changed at run time.
 ///
 /// # Errors
@@ -107,6 +114,13 @@ pub(crate) fn check_broker_alterable(name: &str) -> Result<(), ConfigError> {
             key: name.into(),
             kind: ConfigErrorKind::ReadOnly,
             reason: format!("is changed for one listener at a time: listener.name.NAME.{name}"),
+        }),
+        None if is_key_of_listener(name) => Err(ConfigError {
+            key: name.into(),
+            kind: ConfigErrorKind::ReadOnly,
+            reason: "cannot be changed while the broker runs: of a listener, only the keystore and the truststore can. Set it \
+                     in the broker's configuration file and restart the broker"
+                .into(),
         }),
         None if is_throttled_rate(name) || is_live(name) => Ok(()),
         // Kafka changes it at run time, and scripts do; `DescribeConfigs` says that it has no effect.
@@ -193,6 +207,10 @@ mod tests {
         }
         assert_eq!(kind(check_broker("listeners", "A://:1")), Err(ConfigErrorKind::ReadOnly));
         assert_eq!(check_broker("listener.name.in.ssl.keystore.location", "/new.jks"), Ok(()));
+        for fixed in ["listener.name.in.ssl.client.auth", "listener.name.in.plain.sasl.jaas.config"] {
+            assert_eq!(kind(check_broker(fixed, "x")), Err(ConfigErrorKind::ReadOnly));
+        }
+        assert_eq!(kind(check_broker("listener.name.in.nothing", "x")), Err(ConfigErrorKind::Unknown));
         assert_eq!(kind(check_broker("ssl.keystore.location", "/new.jks")), Err(ConfigErrorKind::ReadOnly));
     }
 

@@ -10,9 +10,10 @@ use super::Config;
 use super::alter::THROTTLED_RATES;
 use super::broker_keys::broker_keys;
 use super::key::Key;
-use super::known_keys::{Fate, KNOWN_KEYS, KnownKey};
+use super::known_keys::{Fate, KNOWN_KEYS, KnownKey, key_of_listener};
 use super::live::is_live;
 use super::resolve::{ConfigLayers, Overrides};
+use super::tls::store_of_listener;
 use super::topic_keys::{BrokerName, TOPIC_KEYS, TopicKey};
 use super::value::{Kind, Value, join};
 
@@ -115,6 +116,42 @@ pub(crate) fn describe_broker(config: &Config, cluster: &Overrides, broker: &Ove
     entries.extend(THROTTLED_RATES.iter().filter_map(|(name, doc)| rate_entry(name, doc, cluster, broker)));
     entries.sort_unstable_by_key(|entry| entry.name);
     entries
+}
+
+/// A `listener.name.*` key that is set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ListenerEntry {
+    /// The whole name; the entry has the one without the prefix.
+    pub(crate) name: Str,
+    /// How many of the synonyms were set under the whole name. They come first.
+    pub(crate) own_synonyms: usize,
+    pub(crate) entry: Entry,
+}
+
+/// The keys that are set for single listeners, statically or dynamically, ordered by name.
+pub(crate) fn describe_listeners(config: &Config, broker: &Overrides) -> Vec<ListenerEntry> {
+    let none = Overrides::new();
+    let layers = ConfigLayers { config, cluster: &none, broker: &none, topic: &none };
+    let mut names: Vec<&Str> = broker.keys().chain(config.given.keys()).collect();
+    names.sort_unstable();
+    names.dedup();
+    let describe = |name: &Str| {
+        let key = key_of_listener(name)?;
+        let set = [(broker.get(name), Source::Broker), (config.given.get(name), Source::Static)];
+        let own = |(value, source): (Option<&Str>, _)| {
+            Some(Synonym { name: key.name, value: value?.clone(), source })
+        };
+        let own: Vec<Synonym> = set.into_iter().filter_map(own).collect();
+        let (source, own_synonyms) = (own.first()?.source, own.len());
+        let mut entry =
+            Entry { source, read_only: store_of_listener(name).is_none(), ..known_entry(key, layers) };
+        if key.kind != Kind::Password {
+            entry.value = Some(own[0].value.clone());
+            entry.synonyms.splice(..0, own);
+        }
+        Some(ListenerEntry { name: name.clone(), own_synonyms, entry })
+    };
+    names.into_iter().filter_map(describe).collect()
 }
 
 /// A bound of replication, while it is set: it has no default.

@@ -23,6 +23,7 @@ mod sasl;
 mod security;
 mod throttled;
 mod tls;
+mod tls_unused;
 mod topic;
 mod topic_keys;
 mod value;
@@ -46,7 +47,9 @@ pub(crate) use alter::{
 };
 pub use audit::{is_broker_key, is_security_key};
 pub use delegation::DelegationConfig;
-pub(crate) use describe::{Entry, Source, describe_broker, describe_topic};
+pub(crate) use describe::{
+    Entry, ListenerEntry, Source, describe_broker, describe_listeners, describe_topic,
+};
 pub use driver::{DriverSettings, LogFormat, LogSettings};
 pub use duration::parse_duration_ms;
 pub(crate) use group::{GroupConfig, OffsetReset, check_group, describe_group};

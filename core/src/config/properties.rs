@@ -122,7 +122,7 @@ impl Settings {
 /// What clients that describe this broker are told of a given key: no secret, and nothing that is not known.
 fn told((key, value): (Str, Str)) -> Option<(Str, Str)> {
     let is_known = broker_key(&key).is_some() || topic_key_of_broker(&key).is_some();
-    match known_key(&key) {
+    match known_key(&key).or_else(|| key_of_listener(&key)) {
         Some(known) if known.kind == Kind::Password => Some((key, "".into())),
         Some(_) => Some((key, value)),
         None => is_known.then_some((key, value)),
@@ -378,19 +378,10 @@ impl Reader {
         let (tls, errors) = security::tls(&self.given, &mut self.config);
         self.errors.extend(errors);
         self.errors.extend(http::read(&self.given, &tls, &mut self.config));
-        let has_https = self.config.http.tls.is_some() || self.config.http.console_tls.is_some();
-        if !has_https && !self.config.secured_listeners.values().any(|protocol| protocol.uses_tls()) {
-            let is_tls = |name: &&Str| {
-                let name = name.to_ascii_lowercase();
-                let known = known_key(&name).or_else(|| key_of_listener(&name));
-                known.is_some_and(|known| {
-                    known.name.starts_with("ssl.") && matches!(known.fate, Fate::OfListener(_))
-                })
-            };
-            let unused =
-                self.given.keys().filter(is_tls).map(|name| (name.clone(), "no listener speaks TLS"));
-            self.without_effect.extend(unused);
-        }
+        let unused = super::tls_unused::find(&self.given, &self.config);
+        self.without_effect.extend(unused.without_effect);
+        self.warnings.extend(unused.warnings);
+        self.errors.extend(unused.errors);
         tls
     }
 

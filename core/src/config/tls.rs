@@ -175,6 +175,7 @@ impl TlsSettings {
     /// All values that are wrong.
     pub fn read<'a>(find: impl Fn(&str) -> Option<Given<'a>>) -> Result<Self, Vec<ConfigError>> {
         let mut reader = Reader { find, errors: Vec::new() };
+        reader.java_implementations();
         let text = |key: &&str| Some((Str::from(*key), SecretText::new(reader.get(key)?.1)));
         let stores = EXCHANGED.iter().filter_map(text).collect();
         let settings = Self {
@@ -209,6 +210,20 @@ impl TlsSettings {
         }
     }
 }
+
+/// Keys that select an implementation in Java, with the values that select the JDK's own. Any other value names a provider with
+/// rules of its own, such as FIPS or SPIFFE, which would not be enforced here.
+const JAVA_IMPLEMENTATIONS: [(&str, &[&str]); 6] = [
+    ("ssl.engine.factory.class", &["org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"]),
+    ("ssl.keymanager.algorithm", &["SunX509", "NewSunX509", "PKIX"]),
+    ("ssl.protocol", &["TLSv1.3", "TLSv1.2", "TLS", "TLSv1.1", "TLSv1", "SSL", "SSLv3"]),
+    ("ssl.provider", &["SunJSSE"]),
+    (
+        "ssl.secure.random.implementation",
+        &["NativePRNG", "NativePRNGBlocking", "NativePRNGNonBlocking", "DRBG", "SHA1PRNG", "Windows-PRNG"],
+    ),
+    ("ssl.trustmanager.algorithm", &["PKIX", "SunPKIX", "X509", "X.509", "SunX509"]),
+];
 
 /// Keys that can be changed while a broker runs, for one listener of it. Source: Kafka's `SslConfigs.RECONFIGURABLE_CONFIGS`.
 const EXCHANGED: [&str; 10] = [
@@ -289,9 +304,11 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
     /// Kafka: `DefaultSslEngineFactory.createKeystore` and `createTruststore`.
     fn store(&mut self, names: &Names) -> Option<Store> {
         let kind = self.get(names.kind).and_then(|(key, text)| {
-            let kind = StoreKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(text));
+            // The content tells JCEKS from JKS.
+            let name = if text.eq_ignore_ascii_case("JCEKS") { "JKS" } else { text };
+            let kind = StoreKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(name));
             if kind.is_none() {
-                self.refuse(&key, format!("'{text}' is none of JKS, PKCS12, PEM"));
+                self.refuse(&key, format!("'{text}' is none of JKS, JCEKS, PKCS12, PEM"));
             }
             kind
         });
@@ -326,13 +343,27 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
                     return None;
                 }
                 let text: Vec<&str> = texts.iter().map(|(_, text)| *text).collect();
-                Some(store(StorePlace::Text(SecretText::new(text.join("\n")))))
+                let mut store = store(StorePlace::Text(SecretText::new(text.join("\n"))));
+                store.keys.location = given.clone();
+                Some(store)
             }
             (None, None) => {
                 if let Some((given, _)) = self.get(names.password) {
                     self.refuse(names.location, format!("is missing, and {given} is given"));
                 }
                 None
+            }
+        }
+    }
+
+    fn java_implementations(&mut self) {
+        for (name, standard) in JAVA_IMPLEMENTATIONS {
+            if let Some((key, text)) = self.get(name)
+                && !standard.iter().any(|value| value.eq_ignore_ascii_case(text.trim()))
+            {
+                let reason =
+                    format!("'{text}' is refused: Klamm loads no Java classes or providers. Remove the key");
+                self.refuse(&key, reason);
             }
         }
     }
@@ -467,6 +498,9 @@ mod tests {
                 "ssl.truststore.location",
             ),
             (&[("ssl.truststore.certificates", "x"), ("ssl.truststore.type", "JKS")], "ssl.truststore.type"),
+            (&[("ssl.provider", "BCJSSE")], "ssl.provider"),
+            (&[("ssl.trustmanager.algorithm", "Spiffe")], "ssl.trustmanager.algorithm"),
+            (&[("ssl.engine.factory.class", "org.example.Mine")], "ssl.engine.factory.class"),
             (&[("ssl.client.auth", "yes")], "ssl.client.auth"),
             (&[("ssl.enabled.protocols", "TLSv1.1")], "ssl.enabled.protocols"),
             (&[("ssl.cipher.suites", "AES")], "ssl.cipher.suites"),

@@ -32,8 +32,8 @@ pub(crate) enum Task {
     LoseDirectory(DirIndex),
     /// A topic was created, and its partitions are known by now.
     TellOfTopic(Uuid),
-    /// Somebody has changed the stores of this broker's listeners, or named them again.
-    ExchangeStores,
+    /// Somebody has changed the stores of this listener, or named them again.
+    ExchangeStores(klamm_wire::Str),
     /// It is the turn of logs that wait to be opened.
     OpenQueued,
 }

@@ -40,6 +40,8 @@ pub(crate) enum Delayed {
     Negotiation(Call),
     /// Has a token whose signature is being checked.
     Token(DelayedToken),
+    /// Changes a keystore or truststore, which the driver is validating.
+    StoreChange(Call, alloc::boxed::Box<crate::edge::Request>),
 }
 
 /// All delayed requests of a node.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use klamm_wire::metadata_records::MetadataRecord;
 use klamm_wire::{Str, Uuid};
 
-use crate::config::{changed_stores, store_of_listener};
+use crate::config::changed_stores;
 use crate::edge::{Effect, Effects};
 use crate::event::Event;
 use crate::flaw::Flaw;
@@ -68,10 +68,10 @@ impl Node {
             MetadataRecord::Config(config) if config.resource_type == BROKER_RESOURCE => {
                 self.take_live_config();
                 // Several keys of a store come together.
-                if store_of_listener(&config.name).is_some()
-                    && config.resource_name == self.own_resource().name
+                if config.resource_name == self.own_resource().name
+                    && let Some(listener) = self.listener_of_store(&config.name)
                 {
-                    self.agenda.add_once(Task::ExchangeStores);
+                    self.agenda.add_once(Task::ExchangeStores(listener));
                 }
                 let names: Vec<Str> = self.env.image.topics().map(|topic| topic.name.clone()).collect();
                 for name in names {
@@ -375,13 +375,10 @@ impl Node {
         Resource::broker(self.env.config.node_id)
     }
 
-    /// Has the stores of all listeners that speak TLS opened anew, with what was changed since the start.
-    pub(crate) fn exchange_stores(&self, fx: &mut Effects) {
-        let overrides = self.env.image.overrides(&self.own_resource());
-        let secured = self.env.config.secured_listeners.iter().filter(|(_, protocol)| protocol.uses_tls());
-        fx.extend(
-            secured.map(|(name, _)| Effect::ExchangeStores(name.clone(), changed_stores(overrides, name))),
-        );
+    /// Has the stores of a listener opened anew, with what was changed since the start.
+    pub(crate) fn exchange_stores(&self, fx: &mut Effects, listener: Str) {
+        let changes = changed_stores(self.env.image.overrides(&self.own_resource()), &listener);
+        fx.push(Effect::ExchangeStores(listener, changes));
     }
 
     /// Takes over the settings of a topic.

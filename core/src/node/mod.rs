@@ -38,6 +38,7 @@ mod settle;
 pub(crate) mod shares;
 mod stop;
 mod stop_check;
+mod store_changes;
 mod survey;
 pub(crate) mod synced_offsets;
 #[cfg(test)]
@@ -313,6 +314,7 @@ impl Node {
             Input::Certified(id, name) => self.connections.certified(fx, &self.env.config, id, &name),
             Input::Worked(id, time) => self.rates.worked(now.monotonic, id, time),
             Input::Negotiated(ticket, negotiated) => api::negotiated(self, now, fx, ticket, negotiated),
+            Input::StoresChecked(ticket, checked) => self.on_stores_checked(now, fx, ticket, checked),
             Input::TokenChecked(ticket, checked) => api::token_checked(self, now, fx, ticket, checked),
             Input::Survey(number, partitions) => self.begin_survey(now, fx, number, partitions),
             Input::DescribeQuorum => self.request_quorum_report(now, fx),
@@ -537,6 +539,18 @@ impl Node {
             return self.close_connection(fx, call.ticket.connection, reason);
         }
         self.meter(fx, call, &request.body);
+        if !matches!(
+            call.api_key,
+            klamm_wire::ApiKey::AlterConfigs | klamm_wire::ApiKey::IncrementalAlterConfigs
+        ) {
+            self.serve_or_forward(now, fx, call, request);
+        } else if let Some(request) = self.hold_store_change(fx, call, request) {
+            self.serve_or_forward(now, fx, call, request);
+        }
+    }
+
+    #[inline]
+    fn serve_or_forward(&mut self, now: Now, fx: &mut Effects, call: &Call, request: crate::edge::Request) {
         if call.peer.kind == ListenerKind::Broker
             && api::forwards(call.api_key)
             && !api::broker_loggers::are_asked(&request.body)

@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 
 use klamm_wire::Uuid;
 
-use crate::config::store_of_listener;
 use crate::disk::{BootOp, DirIndex, DiskStep, Owner};
 use crate::edge::{Effect, Effects};
 use crate::event::{Event, Reason};
@@ -142,9 +141,10 @@ impl Node {
         assert_eq!(self.phase, Phase::Registering, "logs are opened only while the broker registers");
         self.phase = Phase::Logs;
         self.take_live_config();
-        if self.env.image.overrides(&self.own_resource()).keys().any(|name| store_of_listener(name).is_some())
-        {
-            self.agenda.add_once(Task::ExchangeStores);
+        for key in self.env.image.overrides(&self.own_resource()).keys() {
+            if let Some(listener) = self.listener_of_store(key) {
+                self.agenda.add_once(Task::ExchangeStores(listener));
+            }
         }
         self.sort_out(now, fx);
     }

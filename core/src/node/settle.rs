@@ -64,7 +64,7 @@ impl Node {
             Task::HurryLifecycle => self.hurry_lifecycle(now, fx),
             Task::LoseDirectory(dir) => self.lose_directory(now, fx, dir),
             Task::TellOfTopic(id) => self.observe_creation(fx, id),
-            Task::ExchangeStores => self.exchange_stores(fx),
+            Task::ExchangeStores(listener) => self.exchange_stores(fx, listener),
         }
     }
 
@@ -130,6 +130,7 @@ impl Node {
                 | Delayed::ShareOffsets(_)
                 | Delayed::Refusal(_)
                 | Delayed::Negotiation(_)
+                | Delayed::StoreChange(..)
                 | Delayed::Token(_),
             )
             | None => {}

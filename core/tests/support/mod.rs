@@ -193,6 +193,7 @@ impl Broker {
                         }
                         Effect::Observe(event) => self.events.push(event),
                         Effect::Halt(reason) => self.halted = Some(reason),
+                        Effect::CheckStores(..) => panic!("no listener uses TLS"),
                         Effect::ExchangeStores(listener, _) => panic!("{listener} speaks no TLS"),
                         Effect::MeasureWork(is_wanted) => self.measures_work = is_wanted,
                         Effect::Negotiate(..) => panic!("there is no Kerberos here"),

@@ -7,7 +7,9 @@ use x509_parser::asn1_rs::{Any, Oid, Tag};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer as _;
-use x509_parser::x509::X509Name;
+use x509_parser::x509::{AttributeTypeAndValue, X509Name};
+
+use crate::untrusted::Untrusted;
 
 /// What is told about a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +24,64 @@ pub struct Described {
 
 /// The certificate in these bytes, if it is one.
 pub(super) fn parse(der: &[u8]) -> Option<X509Certificate<'_>> {
-    X509Certificate::from_der(der).ok().map(|(_, certificate)| certificate)
+    X509Certificate::from_der(der)
+        .ok()
+        .filter(|(rest, _)| rest.is_empty())
+        .map(|(_, certificate)| certificate)
+}
+
+/// The extension of a certificate that has this variant of `ParsedExtension`.
+macro_rules! extension {
+    ($certificate:expr, $variant:ident) => {
+        $certificate.extensions().iter().find_map(|extension| match extension.parsed_extension() {
+            x509_parser::extensions::ParsedExtension::$variant(value) => Some(value),
+            _ => None,
+        })
+    };
+}
+pub(super) use extension;
+
+/// All subject alternative names.
+pub(super) fn general_names<'a>(certificate: &'a X509Certificate<'_>) -> &'a [GeneralName<'a>] {
+    extension!(certificate, SubjectAlternativeName).map_or(&[], |names| &names.general_names)
+}
+
+/// Text from a certificate, made safe for a message.
+pub(super) fn shown(text: &str) -> String {
+    Untrusted(text).to_string()
+}
+
+/// The subject of a certificate, for a message.
+pub(super) fn label(certificate: &X509Certificate<'_>) -> String {
+    format!("'{}'", shown(&distinguished_name(certificate.subject())))
+}
+
+/// A distinguished name in a form that can be compared: each part as sorted pairs of type and value.
+pub(super) type CanonicalName = Vec<Vec<(Vec<u8>, Vec<u8>)>>;
+
+/// Case and repeated spaces do not count in the usual attributes. Source: `X500Principal.CANONICAL` of the JDK.
+pub(super) fn canonical(name: &X509Name<'_>) -> CanonicalName {
+    let pair = |attribute: &AttributeTypeAndValue<'_>| {
+        let (kind, value) = (attribute.attr_type().as_bytes(), attribute.attr_value());
+        let is_text = matches!(value.header.tag(), Tag::Utf8String | Tag::PrintableString)
+            && KEYWORDS.iter().any(|(bytes, _)| *bytes == kind);
+        let value = match str::from_utf8(value.data).ok().filter(|_| is_text) {
+            Some(text) => {
+                let words: Vec<&str> = text.split(' ').filter(|word| !word.is_empty()).collect();
+                // No encoded value begins with this byte.
+                [&[0xFF], words.join(" ").to_lowercase().as_bytes()].concat()
+            }
+            None => encoded(value),
+        };
+        (kind.to_vec(), value)
+    };
+    let mut parts: CanonicalName = name.iter_rdn().map(|part| part.iter().map(pair).collect()).collect();
+    parts.iter_mut().for_each(|part| part.sort());
+    parts
+}
+
+pub(super) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
+    canonical(certificate.subject()) == canonical(certificate.issuer())
 }
 
 /// Describes a certificate.
@@ -47,7 +106,7 @@ pub(super) fn alternative_names(certificate: &X509Certificate<'_>) -> Vec<String
     extension.value.general_names.iter().filter_map(name).collect()
 }
 
-fn ip(bytes: &[u8]) -> Option<IpAddr> {
+pub(super) fn ip(bytes: &[u8]) -> Option<IpAddr> {
     let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
     v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }

@@ -22,26 +22,43 @@ impl Side {
     /// What the other end has done, or what this one cannot accept.
     pub(super) fn explain(self, error: &Error) -> String {
         match error {
-            Error::InvalidCertificate(error) => self.certificate(error),
+            Error::InvalidCertificate(error) => Self::certificate(error),
             Error::NoCertificatesPresented => {
-                "it shows no certificate, and ssl.client.auth is required".to_owned()
+                "it shows no certificate of a CA in ssl.truststore.location, and ssl.client.auth is required"
+                    .to_owned()
             }
             Error::AlertReceived(alert) => self.alert(*alert),
             Error::InvalidMessage(_) => "what it sends is no TLS".to_owned(),
             Error::PeerIncompatible(
                 PeerIncompatible::NoCipherSuitesInCommon | PeerIncompatible::NoKxGroupsInCommon,
             ) => "there is no cipher suite that both ends have: see ssl.cipher.suites".to_owned(),
+            Error::PeerIncompatible(
+                PeerIncompatible::NoSignatureSchemesInCommon
+                | PeerIncompatible::NoCertificateRequestSignatureSchemesInCommon,
+            ) => "it supports no signature algorithm for the key in ssl.keystore.location".to_owned(),
             Error::PeerIncompatible(reason) => {
-                format!("it speaks another version of TLS ({reason:?}): see ssl.enabled.protocols")
+                format!("it speaks another version of TLS ({}): see ssl.enabled.protocols", in_words(reason))
+            }
+            Error::PeerMisbehaved(reason) => format!("it violates the TLS protocol ({})", in_words(reason)),
+            Error::InappropriateMessage { .. } | Error::InappropriateHandshakeMessage { .. } => {
+                "it violates the TLS protocol (unexpected message)".to_owned()
+            }
+            Error::General(reason) if reason == "incompatible signing key" => {
+                "it supports no signature algorithm for the key in ssl.keystore.location (RSA-PSS and Ed448 keys need TLS 1.3)"
+                    .to_owned()
             }
             error => format!("TLS has failed: {error}"),
         }
     }
 
-    fn certificate(self, error: &CertificateError) -> String {
+    fn certificate(error: &CertificateError) -> String {
         match error {
-            CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-                "nobody in ssl.truststore.location has signed its certificate: add who has".to_owned()
+            CertificateError::UnknownIssuer => {
+                "nobody in ssl.truststore.location has signed its certificate: add the certificate of its CA"
+                    .to_owned()
+            }
+            CertificateError::BadSignature => {
+                "its handshake signature does not match its certificate".to_owned()
             }
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
                 "its certificate has expired: it needs another one in its ssl.keystore.location".to_owned()
@@ -49,19 +66,8 @@ impl Side {
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
                 "its certificate is not valid yet: is one of the clocks wrong?".to_owned()
             }
-            CertificateError::NotValidForNameContext { expected, presented } => {
-                let names = if presented.is_empty() { "no host".to_owned() } else { presented.join(", ") };
-                format!(
-                    "its certificate is for {names} and not for {}: connect by such a name, or check none with an empty \
-                     ssl.endpoint.identification.algorithm",
-                    expected.to_str()
-                )
-            }
-            CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-                let purpose = if self == Self::Client { "serverAuth" } else { "clientAuth" };
-                format!("its certificate is made for another purpose: its extendedKeyUsage lacks {purpose}")
-            }
-            error => format!("its certificate cannot be believed: {error}"),
+            CertificateError::Other(reason) => reason.0.to_string(),
+            error => format!("its certificate is rejected ({})", in_words(error)),
         }
     }
 
@@ -69,11 +75,11 @@ impl Side {
     fn alert(self, alert: AlertDescription) -> String {
         match (self, alert) {
             (Self::Client, AlertDescription::CertificateRequired) => {
-                "it asks for a certificate of this client: name one with ssl.keystore.location".to_owned()
+                "it asks for a certificate of this client: name one with ssl.keystore.location, issued by a CA that it trusts".to_owned()
             }
             (_, AlertDescription::UnknownCA | AlertDescription::CertificateUnknown | AlertDescription::BadCertificate) => {
-                "it does not believe the certificate in this end's ssl.keystore.location: its ssl.truststore.location lacks \
-                 who has signed that, or it knows this end by another name"
+                "it rejects the certificate in this end's ssl.keystore.location: its ssl.truststore.location may lack the \
+                 CA, or it expects another host name; its log has the reason"
                     .to_owned()
             }
             (_, AlertDescription::CertificateExpired) => {
@@ -87,7 +93,20 @@ impl Side {
                  common"
                     .to_owned()
             }
-            (_, alert) => format!("it has ended TLS with the alert {alert:?}"),
+            (_, alert) => format!("it has ended TLS with alert {} ({})", u8::from(alert), in_words(&alert)),
         }
     }
+}
+
+/// The name of one of rustls's reasons as words: `NoEcPointFormatsInCommon` becomes "no ec point formats in common".
+fn in_words(reason: &impl std::fmt::Debug) -> String {
+    let (mut words, mut was_lower) = (String::new(), false);
+    for letter in format!("{reason:?}").chars().take_while(char::is_ascii_alphanumeric) {
+        if letter.is_ascii_uppercase() && was_lower {
+            words.push(' ');
+        }
+        was_lower = !letter.is_ascii_uppercase();
+        words.push(letter.to_ascii_lowercase());
+    }
+    words
 }

@@ -1,72 +1,78 @@
-//! JKS: the stores that Java made before it took PKCS12, and still makes when it is told so.
+//! JKS and JCEKS stores. They differ in how keys are encrypted, which each key says itself.
 //!
 //! Source: `sun.security.provider.JavaKeyStore` and `KeyProtector` of the JDK.
 
 use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 
+use super::pbe::DecryptError;
+
 /// How a store begins.
-pub(super) const MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
+const MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
 /// How one of the format JCEKS begins.
-pub(super) const MAGIC_JCEKS: [u8; 4] = [0xCE, 0xCE, 0xCE, 0xCE];
+const MAGIC_JCEKS: [u8; 4] = [0xCE, 0xCE, 0xCE, 0xCE];
 /// Goes into every digest of a store.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
 /// Of an entry with a private key.
 const KEY: u32 = 1;
 /// Of an entry with a certificate that is trusted.
 const CERTIFICATE: u32 = 2;
+/// Of an entry of JCEKS with a secret key, as a serialized Java object of unknown length.
+const SECRET: u32 = 3;
 
 /// What a store holds.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Entry {
-    /// A private key, sealed with a password of its own, and its certificates.
+    /// A private key, usually encrypted, and its certificates.
     Key(Vec<u8>, Vec<Vec<u8>>),
     /// A certificate that is trusted.
     Certificate(Vec<u8>),
 }
 
-/// Why a store cannot be used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum JksError {
-    /// The password does not fit, or the store was changed.
-    Password,
-    /// It is cut off, or is something else.
-    Damaged,
+pub(super) fn is_store(bytes: &[u8]) -> bool {
+    bytes.starts_with(&MAGIC) || bytes.starts_with(&MAGIC_JCEKS)
 }
 
-/// Reads a store. Without a password, nothing says whether it is whole.
-pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, JksError> {
-    let (content, digest) = bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(JksError::Damaged)?;
-    if let Some(password) = password
-        && sha1(&[&utf16(password), WHITENER, content]) != *digest
-    {
-        return Err(JksError::Password);
+/// Reads a store. Without a password, its integrity is not checked, as in Java.
+pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, DecryptError> {
+    // First, so that the password is not blamed for a truncated file. Java ignores what follows the digest.
+    let mut rest = bytes;
+    let entries = entries(&mut rest).unwrap_or(Err(DecryptError::Damaged))?;
+    let content = &bytes[..bytes.len() - rest.len()];
+    let digest = rest.first_chunk::<SHA1_OUTPUT_LEN>().ok_or(DecryptError::Damaged)?;
+    if password.is_some_and(|password| sha1(&[&utf16(password), WHITENER, content]) != *digest) {
+        return Err(DecryptError::Password);
     }
-    entries(content).ok_or(JksError::Damaged)
+    Ok(entries)
 }
 
-fn entries(content: &[u8]) -> Option<Vec<Entry>> {
-    let mut rest = content.strip_prefix(&MAGIC)?;
-    let version = number(&mut rest)?;
-    let count = number(&mut rest)?;
+fn entries(rest: &mut &[u8]) -> Option<Result<Vec<Entry>, DecryptError>> {
+    take(rest, MAGIC.len())?;
+    let version = number(rest)?;
+    let count = number(rest)?;
     let mut entries = Vec::new();
     for _ in 0..count {
-        let kind = number(&mut rest)?;
-        let _alias = short(&mut rest)?;
-        let _created = take(&mut rest, 8)?;
+        let kind = number(rest)?;
+        let _alias = short(rest)?;
+        let _created = take(rest, 8)?;
         entries.push(match kind {
             KEY => {
-                let sealed = long(&mut rest)?.to_vec();
+                let encrypted = long(rest)?.to_vec();
                 let mut chain = Vec::new();
-                for _ in 0..number(&mut rest)? {
-                    chain.push(certificate(&mut rest, version)?);
+                for _ in 0..number(rest)? {
+                    chain.push(certificate(rest, version)?);
                 }
-                Entry::Key(sealed, chain)
+                Entry::Key(encrypted, chain)
             }
-            CERTIFICATE => Entry::Certificate(certificate(&mut rest, version)?),
+            CERTIFICATE => Entry::Certificate(certificate(rest, version)?),
+            SECRET => {
+                return Some(Err(DecryptError::Unsupported(
+                    "JCEKS secret-key entries, which cannot be read".into(),
+                )));
+            }
             _ => return None,
         });
     }
-    Some(entries)
+    Some(Ok(entries))
 }
 
 fn certificate(rest: &mut &[u8], version: u32) -> Option<Vec<u8>> {
@@ -96,35 +102,18 @@ fn long<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     take(rest, usize::try_from(length).ok()?)
 }
 
-/// The private key in an entry, as PKCS8.
-pub(super) fn unseal(sealed: &[u8], password: &str) -> Result<Vec<u8>, JksError> {
-    // EncryptedPrivateKeyInfo: an algorithm that only Java has, and what it has sealed.
-    let mut info = der(&mut &*sealed, 0x30).ok_or(JksError::Damaged)?;
-    der(&mut info, 0x30).ok_or(JksError::Damaged)?;
-    let protected = der(&mut info, 0x04).ok_or(JksError::Damaged)?;
-    let (salt, rest) = protected.split_first_chunk::<SHA1_OUTPUT_LEN>().ok_or(JksError::Damaged)?;
-    let (sealed, digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(JksError::Damaged)?;
+/// Decrypts a key with the scheme that only JKS has.
+pub(super) fn decrypt_key(protected: &[u8], password: &str) -> Option<Vec<u8>> {
+    let (salt, rest) = protected.split_first_chunk::<SHA1_OUTPUT_LEN>()?;
+    let (encrypted, digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
     let password = utf16(password);
     let mut pad = *salt;
-    let mut key = Vec::with_capacity(sealed.len());
-    for part in sealed.chunks(SHA1_OUTPUT_LEN) {
+    let mut key = Vec::with_capacity(encrypted.len());
+    for part in encrypted.chunks(SHA1_OUTPUT_LEN) {
         pad = sha1(&[&password, &pad]);
         key.extend(part.iter().zip(pad).map(|(byte, pad)| byte ^ pad));
     }
-    if sha1(&[&password, &key]) == *digest { Ok(key) } else { Err(JksError::Password) }
-}
-
-/// The content of a DER element with this tag.
-fn der<'a>(rest: &mut &'a [u8], tag: u8) -> Option<&'a [u8]> {
-    let &[found, first] = take(rest, 2)? else { return None };
-    let length = match first {
-        0..=0x7F => usize::from(first),
-        0x81..=0x84 => take(rest, usize::from(first & 0x7F))?
-            .iter()
-            .fold(0, |length, byte| (length << 8) | usize::from(*byte)),
-        _ => return None,
-    };
-    take(rest, length).filter(|_| found == tag)
+    (sha1(&[&password, &key]) == *digest).then_some(key)
 }
 
 fn utf16(password: &str) -> Vec<u8> {
@@ -153,11 +142,11 @@ mod tests {
         let whole = Ok(vec![Entry::Certificate(b"abc".to_vec())]);
         assert_eq!(read(&store, Some("secret")), whole);
         assert_eq!(read(&store, None), whole);
-        assert_eq!(read(&store, Some("Secret")), Err(JksError::Password));
+        assert_eq!(read(&store, Some("Secret")), Err(DecryptError::Password));
         for length in 0..store.len() {
-            assert!(read(&store[..length], Some("secret")).is_err());
+            assert_eq!(read(&store[..length], Some("secret")), Err(DecryptError::Damaged));
             let _ = read(&store[..length], None);
-            let _ = unseal(&store[..length], "secret");
+            let _ = decrypt_key(&store[..length], "secret");
         }
         for place in 0..content.len() {
             let mut changed = store.clone();

@@ -1,20 +1,21 @@
 //! TLS of a node: what its listeners accept with, and what it reaches other nodes with.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, RwLock};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, RwLock};
 
 use klamm_core::config::{ClientAuth, Config, ConfigError, StoreTexts, TlsSettings};
 use klamm_core::edge::ListenerKind;
 use klamm_wire::Str;
 use rustls::ServerConfig;
-use rustls::server::WebPkiClientVerifier;
-use rustls::sign::SingleCertAndKey;
 
+use super::exchange::{self, Peers};
 use super::explain::Side;
 use super::handshake::{self, Failed, Places};
+use super::identities::{Identities, ServerIdentities};
+use super::preflight::has_other_controllers;
 use super::stream::Secured;
-use super::verify::{Clients, Trust};
-use super::{ClientTls, Described, describe, identity, provider, store, versions, wrong};
+use super::verify::{Clients, Servers, Trust};
+use super::{ClientTls, Described, describe, provider, trust, versions, wrong};
 use crate::platform::Platform;
 use crate::said::Said;
 
@@ -24,15 +25,21 @@ pub(crate) struct ListenerTls {
     /// As it was started.
     settings: TlsSettings,
     said: Said,
-    now: RwLock<Opened>,
+    now: RwLock<Arc<Opened>>,
+    /// The newest change that is not applied yet.
+    wanted: Mutex<Option<StoreTexts>>,
+    /// Held while a change is applied, so that an older one cannot finish last.
+    exchanging: Mutex<()>,
 }
 
-#[derive(Clone, Debug)]
-struct Opened {
-    /// This node's certificate.
-    own: Option<Described>,
+/// The stores of a listener, ready for use.
+#[derive(Debug)]
+pub(super) struct Opened {
+    pub(super) settings: TlsSettings,
+    pub(super) identities: Option<Identities>,
+    pub(super) trust: Arc<Trust>,
     /// `None` for the listener of another node, which this one only connects to.
-    accepts: Option<Arc<ServerConfig>>,
+    pub(super) accepts: Option<Arc<ServerConfig>>,
     connects: ClientTls,
 }
 
@@ -45,73 +52,57 @@ impl ListenerTls {
         Ok(Self {
             settings: settings.clone(),
             said: Said::default(),
-            now: RwLock::new(Opened::open(settings)?),
+            wanted: Mutex::default(),
+            exchanging: Mutex::default(),
+            now: RwLock::new(Arc::new(Opened::open(settings)?)),
         })
     }
 
-    /// Opens other stores, or the same ones with another content. Connections that are open stay as they are, and so does everything
-    /// if the new ones cannot be used; the log says what has become of it.
-    pub(crate) fn exchange(&self, listener: &str, changes: &StoreTexts, now_ms: i64) {
-        let exchanged = self.settings.exchanged(changes).map_err(|mut errors| errors.remove(0));
-        let opened = exchanged.and_then(|settings| {
-            let opened = Opened::open(&settings)?;
-            self.check_names(&opened)?;
-            Ok(opened)
-        });
-        match opened {
+    /// Notes a change that was validated, and that the controller has stored. [`exchange`](Self::exchange) applies it.
+    pub(crate) fn want(&self, changes: StoreTexts) {
+        *self.wanted.lock().expect("no holder of this lock panics") = Some(changes);
+    }
+
+    /// Opens the stores of the newest change. Open connections are not affected. If the stores cannot be opened any more, the old
+    /// ones stay in use, and the log says why.
+    pub(crate) fn exchange(&self, listener: &str, now_ms: i64) {
+        let _turn = self.exchanging.lock().expect("no holder of this lock panics");
+        let Some(changes) = self.wanted.lock().expect("no holder of this lock panics").take() else { return };
+        match self.open_changed(&changes) {
             Ok(opened) => {
-                tell_end(opened.own.as_ref(), listener, now_ms);
-                *self.now.write().expect("no holder of this lock panics") = opened;
-                tracing::info!(listener, "the stores were opened anew");
+                tell_end(opened.own().as_ref(), listener, now_ms);
+                *self.now.write().expect("no holder of this lock panics") = Arc::new(opened);
+                tracing::info!(listener, "reloaded the keystore and the truststore");
             }
             Err(error) => {
-                tracing::error!(listener, %error, "the stores cannot be exchanged, and stay as they are");
+                tracing::error!(listener, %error, "cannot reload the keystore and the truststore; the old ones stay in use");
             }
         }
     }
 
-    /// Whoever relies on the names in a certificate goes on doing so. Source: KIP-226, KIP-978.
-    fn check_names(&self, new: &Opened) -> Result<(), ConfigError> {
-        let now = self.now();
-        let key = "ssl.keystore.location";
-        match (&now.own, &new.own) {
-            (None, None) => Ok(()),
-            (Some(_), None) => Err(wrong(key, "is missing, and the listener had a certificate")),
-            (None, Some(_)) => Err(wrong(key, "cannot be given to a listener that had no certificate")),
-            (Some(old), Some(new)) => {
-                let sorted = |names: &[String]| names.iter().cloned().collect::<BTreeSet<_>>();
-                if !self.settings.allows_other_subject && !old.subject.eq_ignore_ascii_case(&new.subject) {
-                    let reason = format!(
-                        "has a certificate for {} in the place of {}: see ssl.allow.dn.changes",
-                        new.subject, old.subject
-                    );
-                    return Err(wrong(key, reason));
-                }
-                if !self.settings.allows_other_hosts && sorted(&old.names) != sorted(&new.names) {
-                    let reason = format!(
-                        "has a certificate for the hosts {} in the place of {}: see ssl.allow.san.changes",
-                        new.names.join(", "),
-                        old.names.join(", ")
-                    );
-                    return Err(wrong(key, reason));
-                }
-                Ok(())
+    fn open_changed(&self, changes: &StoreTexts) -> Result<Opened, ConfigError> {
+        let opened = Opened::open(&self.settings.exchanged(changes).map_err(|mut errors| errors.remove(0))?)?;
+        match (self.settings.keystore.is_some(), opened.identities.is_some()) {
+            (true, false) => Err(wrong("ssl.keystore.location", "cannot be removed from a listener")),
+            (false, true) => {
+                Err(wrong("ssl.keystore.location", "cannot be added to a listener that started without one"))
             }
+            _ => Ok(opened),
         }
     }
 
     /// This node's certificate.
     pub(crate) fn own(&self) -> Option<Described> {
-        self.now().own
+        self.now().own()
     }
 
-    fn now(&self) -> Opened {
+    fn now(&self) -> Arc<Opened> {
         self.now.read().expect("no holder of this lock panics").clone()
     }
 
     /// The client's side.
     pub(crate) fn connects(&self) -> ClientTls {
-        self.now().connects
+        self.now().connects.clone()
     }
 
     /// Whether clients can come in.
@@ -128,7 +119,7 @@ impl ListenerTls {
         places: &Places,
         (client, listener): (&str, &str),
     ) -> Option<(Secured<P::Stream>, Option<Str>)> {
-        let config = self.now().accepts?;
+        let config = self.now().accepts.clone()?;
         let session = match rustls::ServerConnection::new(config) {
             Ok(session) => session.into(),
             Err(error) => {
@@ -161,38 +152,42 @@ impl ListenerTls {
 }
 
 impl Opened {
-    fn open(settings: &TlsSettings) -> Result<Self, ConfigError> {
-        let connects = ClientTls::open(settings)?;
-        let Some(keystore) = &settings.keystore else {
-            return Ok(Self { own: None, accepts: None, connects });
-        };
-        let provider = provider(settings)?;
-        let identity = identity(keystore, &provider)?;
-        let own = identity.cert.first().and_then(|own| describe(own));
-        let builder = ServerConfig::builder_with_provider(provider.clone())
-            .with_protocol_versions(&versions(settings))
-            .map_err(|error| wrong("ssl.enabled.protocols", error.to_string()))?;
-        let builder = match settings.client_auth {
-            ClientAuth::None => builder.with_no_client_auth(),
-            auth => {
-                let missing = || {
-                    let reason = "is missing, and ssl.client.auth asks clients for certificates: whom may they be signed by?";
-                    wrong("ssl.truststore.location", reason)
-                };
-                let store = settings.truststore.as_ref().ok_or_else(missing)?;
-                let algorithms = provider.signature_verification_algorithms;
-                let trust = Trust::new(store::trusted(store)?, algorithms).ok_or_else(|| {
-                    wrong(&store.keys.location, "holds no certificate that can vouch for others")
-                })?;
-                let inner = WebPkiClientVerifier::builder_with_provider(trust.roots.clone(), provider);
-                let inner = if auth == ClientAuth::Requested { inner.allow_unauthenticated() } else { inner };
-                let inner = inner.build().map_err(|error| wrong(&store.keys.location, error.to_string()))?;
-                builder.with_client_cert_verifier(Arc::new(Clients { trust, inner }))
-            }
-        };
-        let config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
-        Ok(Self { own, accepts: Some(Arc::new(config)), connects })
+    pub(super) fn open(settings: &TlsSettings) -> Result<Self, ConfigError> {
+        let trust = trust(settings)?;
+        let identities = settings.keystore.as_ref().map(Identities::open).transpose()?;
+        let verifier = Servers { trust: trust.clone(), checks_names: settings.checks_names };
+        let connects = ClientTls::new(settings, verifier, identities.clone())?;
+        let accepts = identities.clone().map(|keys| server_config(settings, &trust, keys)).transpose()?;
+        Ok(Self { settings: settings.clone(), identities, trust, accepts, connects })
     }
+
+    /// Of this node's certificates, the one that expires first.
+    fn own(&self) -> Option<Described> {
+        self.identities.as_ref()?.certificates().filter_map(describe).min_by_key(|own| own.not_after)
+    }
+}
+
+fn server_config(
+    settings: &TlsSettings,
+    trust: &Trust,
+    keys: Identities,
+) -> Result<Arc<ServerConfig>, ConfigError> {
+    let provider = provider(settings)?;
+    let keys = ServerIdentities(keys, provider.cipher_suites.clone());
+    let builder = ServerConfig::builder_with_provider(provider)
+        .with_protocol_versions(&versions(settings))
+        .map_err(|error| wrong("ssl.enabled.protocols", error.to_string()))?;
+    let builder = match (settings.client_auth, trust) {
+        (ClientAuth::None, _) => builder.with_no_client_auth(),
+        (auth, Trust::Store(anchors)) => builder
+            .with_client_cert_verifier(Arc::new(Clients::new(anchors.clone(), auth == ClientAuth::Required))),
+        (_, Trust::System(_)) => {
+            let reason =
+                "is missing, and ssl.client.auth needs a truststore with the CAs of the client certificates";
+            return Err(wrong("ssl.truststore.location", reason));
+        }
+    };
+    Ok(Arc::new(builder.with_cert_resolver(Arc::new(keys))))
 }
 
 /// What a node reaches others with.
@@ -201,13 +196,19 @@ pub(crate) struct PeerTls {
     all: NodeTls,
     brokers: Option<Arc<ListenerTls>>,
     controllers: Option<Arc<ListenerTls>>,
+    /// The listeners on which other nodes connect to this one.
+    internal: BTreeMap<Str, Peers>,
 }
 
 impl PeerTls {
     /// Brokers find each other by one listener, and controllers by another one.
     pub(crate) fn new(config: &Config, tls: &NodeTls) -> Self {
         let find = |name: Option<&Str>| name.and_then(|name| tls.get(name)).cloned();
+        let peers = if has_other_controllers(config) { Peers::Known } else { Peers::Possible };
+        let of_brokers = config.inter_broker_listener_name().filter(|_| config.roles.broker);
+        let of_controllers = config.controller_listeners.first().filter(|_| config.roles.controller).cloned();
         Self {
+            internal: of_brokers.into_iter().chain(of_controllers).map(|name| (name, peers)).collect(),
             all: tls.clone(),
             brokers: find(config.inter_broker_listener_name().as_ref()),
             controllers: find(config.controller_listeners.first()),
@@ -217,6 +218,18 @@ impl PeerTls {
     /// A listener of this name, if it speaks TLS.
     pub(crate) fn listener(&self, name: &str) -> Option<Arc<ListenerTls>> {
         self.all.get(name).cloned()
+    }
+
+    /// Validates changed stores without using them. The error is for the client that asks for the change.
+    pub(crate) fn check_changes(&self, changes: &[(Str, StoreTexts)]) -> Result<(), Str> {
+        for (name, stores) in changes {
+            let Some(listener) = self.all.get(name) else { continue };
+            let peers = self.internal.get(name).copied().unwrap_or(Peers::None);
+            let checked =
+                listener.open_changed(stores).and_then(|new| exchange::check(&listener.now(), &new, peers));
+            checked.map_err(|error| format!("Cannot change the stores of listener {name}: {error}"))?;
+        }
+        Ok(())
     }
 
     /// For a listener of this kind; `None` if it speaks plainly.

@@ -9,13 +9,25 @@
 //!
 //! **Invariant:** nothing is computed for a connection on the logic thread.
 
+mod ber;
 mod certificate;
+mod chain;
+mod constraints;
+mod exchange;
 mod explain;
 mod handshake;
+mod hostname;
+mod identities;
 mod jks;
 mod listener;
 mod over;
+mod pbe;
 mod pem;
+mod pfx;
+mod preflight;
+mod secp521r1;
+mod signature;
+mod signer;
 mod store;
 mod stream;
 mod verify;
@@ -25,11 +37,11 @@ use std::sync::Arc;
 
 use klamm_core::config::{ConfigError, ConfigErrorKind, TlsSettings, TlsVersion};
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, SupportedProtocolVersion};
 
 use crate::platform::Platform;
+use identities::Identities;
 use verify::{Servers, Trust};
 
 pub use certificate::{Described, describe};
@@ -37,6 +49,7 @@ pub(crate) use handshake::Places;
 pub(crate) use listener::{ListenerTls, NodeTls, PeerTls, tell_end};
 pub use over::OverTls;
 pub(crate) use over::dial;
+pub use preflight::{Preflight, preflight};
 pub use stream::{Secured, TlsStream};
 
 /// What a client speaks TLS with. Cheap to clone.
@@ -49,27 +62,27 @@ impl ClientTls {
     /// # Errors
     /// With the setting to change.
     pub fn open(settings: &TlsSettings) -> Result<Self, ConfigError> {
-        let provider = provider(settings)?;
-        let algorithms = provider.signature_verification_algorithms;
-        let trust = match &settings.truststore {
-            Some(store) => Trust::new(store::trusted(store)?, algorithms).ok_or_else(|| {
-                wrong(&store.keys.location, "holds no certificate that can vouch for others")
-            })?,
-            None => {
-                Trust::new(rustls_native_certs::load_native_certs().certs, algorithms).ok_or_else(|| {
-                    wrong("ssl.truststore.location", "is missing, and this system trusts nobody by itself")
-                })?
-            }
-        };
-        let identity = settings.keystore.as_ref().map(|store| identity(store, &provider)).transpose()?;
-        let verifier = Servers { trust, checks_names: settings.checks_names };
-        let builder = ClientConfig::builder_with_provider(provider)
+        let trust = trust(settings)?;
+        if trust.anchors().is_empty() {
+            let reason = "is missing, and this system has no CA certificates: name a truststore, or install ca-certificates";
+            return Err(wrong("ssl.truststore.location", reason));
+        }
+        let identities = settings.keystore.as_ref().map(Identities::open).transpose()?;
+        Self::new(settings, Servers { trust, checks_names: settings.checks_names }, identities)
+    }
+
+    fn new(
+        settings: &TlsSettings,
+        verifier: Servers,
+        identities: Option<Identities>,
+    ) -> Result<Self, ConfigError> {
+        let builder = ClientConfig::builder_with_provider(provider(settings)?)
             .with_protocol_versions(&versions(settings))
             .map_err(|error| wrong("ssl.enabled.protocols", error.to_string()))?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
-        let config = match identity {
-            Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))),
+        let config = match identities {
+            Some(identities) => builder.with_client_cert_resolver(Arc::new(identities)),
             None => builder.with_no_client_auth(),
         };
         Ok(Self(Arc::new(config)))
@@ -130,8 +143,14 @@ pub fn check(settings: &TlsSettings) -> Result<(), ConfigError> {
 /// # Errors
 /// The text is damaged, in words.
 pub fn certificates_in(pem: &str) -> Result<Vec<Vec<u8>>, String> {
-    let sections = pem::sections(pem)?;
-    Ok(sections.into_iter().filter(store::is_certificate).map(|section| section.content).collect())
+    Ok(pem::certificates(&pem::sections(pem)?))
+}
+
+fn trust(settings: &TlsSettings) -> Result<Arc<Trust>, ConfigError> {
+    Ok(Arc::new(match &settings.truststore {
+        Some(truststore) => Trust::Store(Arc::new(store::anchors(truststore)?)),
+        None => Trust::system(),
+    }))
 }
 
 fn wrong(key: &str, reason: impl Into<String>) -> ConfigError {
@@ -154,6 +173,7 @@ fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, ConfigError> 
         reason = "ring has no key exchange against quantum computers, and is what builds everywhere"
     )]
     let mut provider = ring::default_provider();
+    provider.kx_groups.push(&secp521r1::Secp521r1);
     if !settings.cipher_suites.is_empty() {
         // rustls says TLS13_AES_... where Java says TLS_AES_...
         let name =
@@ -168,28 +188,4 @@ fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, ConfigError> 
         }
     }
     Ok(Arc::new(provider))
-}
-
-/// The key in a store, ready to sign with, and its certificates.
-fn identity(
-    store: &klamm_core::config::Store,
-    provider: &CryptoProvider,
-) -> Result<CertifiedKey, ConfigError> {
-    let store::Identity { mut chain, key } = store::identity(store)?;
-    let key = provider.key_provider.load_private_key(key).map_err(|_| {
-        let reason = "holds a key of a kind that TLS has no use for here: make one with `keytool -keyalg RSA` (2048 bits or \
-                      more) or `-keyalg EC`";
-        wrong(&store.keys.location, reason)
-    })?;
-    if let Some(public) = key.public_key() {
-        let is_own = |der: &CertificateDer<'_>| {
-            certificate::parse(der).is_some_and(|certificate| certificate.public_key().raw == public.as_ref())
-        };
-        // In files made by hand it may stand behind those that vouch for it.
-        let Some(own) = chain.iter().position(is_own) else {
-            return Err(wrong(&store.keys.location, "holds a key that belongs to none of its certificates"));
-        };
-        chain[..=own].rotate_right(1);
-    }
-    Ok(CertifiedKey::new(chain, key))
 }

@@ -1,5 +1,21 @@
 //! PEM: certificates and keys as text.
 
+use base64::Engine as _;
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+
+use super::ber::Element;
+
+/// How a section begins. Kafka accepts any number of dashes.
+pub(super) const BEGIN: &str = "-BEGIN";
+
+/// As lenient as Java's decoder.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &base64::alphabet::STANDARD,
+    GeneralPurposeConfig::new()
+        .with_decode_padding_mode(DecodePaddingMode::Indifferent)
+        .with_decode_allow_trailing_bits(true),
+);
+
 /// What stands between a `BEGIN` and its `END`.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Section {
@@ -18,12 +34,17 @@ pub(super) struct Section {
 pub(super) fn sections(text: &str) -> Result<Vec<Section>, String> {
     let mut sections = Vec::new();
     let mut rest = text;
-    while let Some((_, behind)) = rest.split_once("-----BEGIN") {
-        let (label, behind) = behind.split_once("-----").ok_or("it is cut off within a BEGIN")?;
-        let label = label.trim().to_owned();
+    while let Some((_, behind)) = rest.split_once(BEGIN) {
+        let (label, behind) = behind.split_once('-').ok_or("it is cut off within a BEGIN")?;
+        let label = label.split_whitespace().collect::<Vec<_>>().join(" ");
         let (body, behind) =
-            behind.split_once("-----END").ok_or_else(|| format!("{} in it has no END", shown(&label)))?;
-        rest = behind.split_once("-----").map_or("", |(_, behind)| behind);
+            behind.split_once("-END").ok_or_else(|| format!("{} in it has no END", shown(&label)))?;
+        let body = body.trim_matches('-');
+        rest = behind;
+        // Other sections, such as a PGP signature, may hold anything.
+        if !label.contains("CERTIFICATE") && !label.contains("PRIVATE KEY") && !body.contains(BEGIN) {
+            continue;
+        }
         let is_header = |line: &&str| line.contains(':');
         let text: String = body.lines().filter(|line| !is_header(line)).collect();
         let content = decode(&text).ok_or_else(|| format!("{} in it is damaged", shown(&label)))?;
@@ -41,26 +62,14 @@ fn shown(label: &str) -> String {
 
 /// Base64, whatever white space is in it.
 fn decode(text: &str) -> Option<Vec<u8>> {
-    let (mut bytes, mut bits, mut count) = (Vec::with_capacity(text.len() * 3 / 4), 0_u32, 0_u8);
-    let letters = text.bytes().filter(|byte| !byte.is_ascii_whitespace());
-    for letter in letters.take_while(|byte| *byte != b'=') {
-        let value = match letter {
-            b'A'..=b'Z' => letter - b'A',
-            b'a'..=b'z' => letter - b'a' + 26,
-            b'0'..=b'9' => letter - b'0' + 52,
-            b'+' => 62,
-            b'/' => 63,
-            _ => return None,
-        };
-        bits = (bits << 6) | u32::from(value);
-        count += 6;
-        if count >= 8 {
-            count -= 8;
-            bytes.push((bits >> count) as u8);
-            bits &= (1 << count) - 1;
-        }
-    }
-    Some(bytes)
+    BASE64.decode(text.split_whitespace().collect::<String>()).ok()
+}
+
+/// The certificates among the sections, without the trust settings that OpenSSL appends to a `TRUSTED CERTIFICATE`.
+pub(super) fn certificates(sections: &[Section]) -> Vec<Vec<u8>> {
+    let is_certificate = |it: &&Section| it.label.contains("CERTIFICATE") && !it.label.contains("REQUEST");
+    let der = |it: &Section| Element::first(&it.content).map_or(&*it.content, |first| first.raw).to_vec();
+    sections.iter().filter(is_certificate).map(der).collect()
 }
 
 #[cfg(test)]
@@ -78,7 +87,9 @@ mod tests {
         let sealed = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: x\n\naGk=\n-----END RSA PRIVATE KEY-----";
         assert!(sections(sealed).expect("whole")[0].is_sealed);
         assert_eq!(sections("nothing"), Ok(Vec::new()));
-        for damaged in ["-----BEGIN X", "-----BEGIN X-----\naGk=", "-----BEGIN X-----\n?\n-----END X-----"] {
+        for damaged in
+            ["-----BEGIN X", "-----BEGIN X-----\naGk=", "-BEGIN CERTIFICATE-\n?\n-END CERTIFICATE-"]
+        {
             assert!(sections(damaged).is_err(), "{damaged}");
         }
         assert_eq!(sections("-----BEGIN \x1b[2J-----\n?"), Err("a section in it has no END".into()));

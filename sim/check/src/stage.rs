@@ -411,7 +411,7 @@ impl<'a> Stage<'a> {
                 self.observed.push((index, event));
             }
             Effect::Halt(Reason::Shutdown) => {}
-            Effect::ExchangeStores(..) => unreachable!("nobody speaks TLS here"),
+            Effect::ExchangeStores(..) | Effect::CheckStores(..) => unreachable!("nobody speaks TLS here"),
             Effect::MeasureWork(_) => unreachable!("nobody has a quota here"),
             Effect::Negotiate(..) => unreachable!("there is no Kerberos here"),
             Effect::CheckToken(..) => unreachable!("nobody logs in here"),

@@ -144,6 +144,7 @@ impl World {
             | Input::Job(..)
             | Input::Worked(..)
             | Input::Negotiated(..)
+            | Input::StoresChecked(..)
             | Input::TokenChecked(..)
             | Input::Survey(..)
             | Input::DescribeQuorum
@@ -294,7 +295,9 @@ impl World {
             }
             Effect::Observe(event) => self.observe(index, &event),
             Effect::Halt(reason) => self.halted(index, &reason),
-            Effect::ExchangeStores(..) => unreachable!("nobody speaks TLS in the simulator"),
+            Effect::ExchangeStores(..) | Effect::CheckStores(..) => {
+                unreachable!("nobody speaks TLS in the simulator")
+            }
             Effect::MeasureWork(is_wanted) => {
                 let process = self.machines[index].process.as_mut().expect("it has just asked for it");
                 process.measures_work = is_wanted;

@@ -134,6 +134,13 @@ impl Serve {
         let properties = sources.properties.clone();
         let mut settings = self.settings(&properties)?;
         self.begin_log(&mut settings, &sources, context)?;
+        let preflight = klamm_net::tls::preflight(&settings);
+        for warning in &preflight.warnings {
+            tracing::warn!(key = %warning.key, reason = %warning.reason, "no other node could use this certificate");
+        }
+        if !preflight.errors.is_empty() {
+            return Err(properties::wrong(properties.name(), &preflight.errors));
+        }
         let runtime = runtime(&settings.driver, self.nodes);
         let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
         let outcome = match self.nodes {

@@ -43,13 +43,10 @@ impl Fate {
 /// Tells it, and ends as a start with this configuration would: with an error for one that is refused.
 pub(super) fn check(sources: &Sources, context: &Context) -> Outcome {
     let properties = &sources.properties;
-    let (settings, mut errors) = Settings::examine(Config::default(), properties.pairs());
-    for error in settings.tls.values().filter_map(|listener| tls::check(listener).err()) {
-        // Listeners may share a store.
-        if !errors.contains(&error) {
-            errors.push(error);
-        }
-    }
+    let (mut settings, mut errors) = Settings::examine(Config::default(), properties.pairs());
+    let preflight = tls::preflight(&settings);
+    errors.extend(preflight.errors);
+    settings.warnings.extend(preflight.warnings);
     errors.extend(kerberos::check(&settings.config.sasl).err());
     errors.extend(klamm_net::tokens::preflight_blocking(&settings.config.sasl).err());
     errors.extend(klamm_net::pages::preflight(&settings.config).err());

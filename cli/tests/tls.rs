@@ -1,0 +1,241 @@
+//! Certificates and stores through the binary, without Java: trust, the checks at start, and dynamic changes.
+
+mod process;
+
+use std::fs::File;
+use std::net::TcpListener;
+use std::process::{Child, Command, Output, Stdio};
+use std::time::Duration;
+
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
+    KeyPair,
+};
+use tempfile::TempDir;
+
+use process::{run, stderr};
+
+/// Keys and certificates as PEM files: `NAME.crt`, and `NAME.pem` with the key.
+struct Files(TempDir);
+
+type Signer = Issuer<'static, KeyPair>;
+
+impl Files {
+    fn new() -> Self {
+        Self(TempDir::new().expect("a directory"))
+    }
+
+    /// Replaces `@` with the directory.
+    fn resolve(&self, text: &str) -> String {
+        text.replace("=@", &format!("={}/", self.0.path().display()))
+    }
+
+    fn write(&self, name: &str, text: &str) -> String {
+        let path = self.0.path().join(name);
+        std::fs::write(&path, self.resolve(text)).expect("a small file");
+        path.display().to_string()
+    }
+
+    fn issue(
+        &self,
+        file: &str,
+        subject: &str,
+        by: Option<&Signer>,
+        change: fn(&mut CertificateParams),
+    ) -> Signer {
+        let mut params =
+            CertificateParams::new(["127.0.0.1".to_owned(), "localhost".to_owned()]).expect("names");
+        params.distinguished_name = DistinguishedName::new();
+        params.distinguished_name.push(DnType::CommonName, subject);
+        change(&mut params);
+        let key = KeyPair::generate().expect("a key");
+        let certificate = by.map_or_else(|| params.self_signed(&key), |by| params.signed_by(&key, by));
+        let certificate = certificate.expect("it is signed").pem();
+        self.write(&format!("{file}.pem"), &format!("{}{certificate}", key.serialize_pem()));
+        self.write(&format!("{file}.crt"), &certificate);
+        Issuer::new(params, key)
+    }
+
+    fn authority(&self, name: &str) -> Signer {
+        self.issue(name, name, None, |params| params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained))
+    }
+
+    /// `serve --check` for a node of a quorum of two. The error, if it would not start.
+    fn check(&self, lines: &str) -> Option<String> {
+        let node = "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
+                    listeners=MAIN://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\ninter.broker.listener.name=MAIN\n\
+                    listener.security.protocol.map=MAIN:SSL,CONTROLLER:SSL\nlog.dirs=@data\n\
+                    controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9094\nssl.client.auth=required\n\
+                    ssl.keystore.location=@node.pem\nssl.truststore.location=@ca.crt\n";
+        let output = run(&[
+            "serve",
+            "--check",
+            "--config",
+            &self.write("check.properties", &format!("{node}{lines}")),
+        ]);
+        (!output.status.success()).then(|| stderr(&output))
+    }
+}
+
+/// A single node with the TLS listener `MAIN`, on a system without CA certificates.
+struct Broker<'a> {
+    files: &'a Files,
+    process: Child,
+    address: String,
+}
+
+impl<'a> Broker<'a> {
+    fn start(files: &'a Files, lines: &str) -> Self {
+        let address =
+            TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port").to_string();
+        let lines = format!(
+            "node.id=1\nlisteners=MAIN://{address}\nlistener.security.protocol.map=MAIN:SSL\ninter.broker.listener.name=MAIN\n\
+             log.dirs=@data\nssl.keystore.location=@node.pem\n{lines}"
+        );
+        let log = files.write("log", "");
+        let output = File::options().append(true).open(&log).expect("a log");
+        let process = Command::new(env!("CARGO_BIN_EXE_klamm"))
+            .args(["-v", "serve", "--config", &files.write("server.properties", &lines)])
+            .envs([("SSL_CERT_FILE", files.write("none", "")), ("SSL_CERT_DIR", files.write("none", ""))])
+            .stdin(Stdio::null())
+            .stdout(output.try_clone().expect("a log"))
+            .stderr(output)
+            .spawn()
+            .expect("it starts");
+        let broker = Self { files, process, address };
+        broker.await_log("is ready");
+        broker
+    }
+
+    fn await_log(&self, text: &str) {
+        let log = || std::fs::read_to_string(self.files.0.path().join("log")).expect("a log");
+        let is_there = (0..1200).any(|_| {
+            std::thread::sleep(Duration::from_millis(50));
+            log().contains(text)
+        });
+        assert!(is_there, "no '{text}' in {}", log());
+    }
+
+    fn command(&self, lines: &str, arguments: &[&str]) -> Output {
+        let file = self.files.write("client.properties", &format!("security.protocol=SSL\n{lines}"));
+        run(&[arguments, &["--bootstrap-server", &self.address, "--command-config", &file]].concat())
+    }
+
+    fn serves(&self, lines: &str) -> bool {
+        self.command(lines, &["kafka-topics", "--list"]).status.success()
+    }
+}
+
+impl Drop for Broker<'_> {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+/// Goal: a client whose own certificate is in the truststore cannot issue one for another user.
+#[test]
+fn a_trusted_client_is_no_certificate_authority() {
+    let files = Files::new();
+    files.issue("node", "node", None, |_| {});
+    let alice = files.issue("alice", "alice", None, |params| params.is_ca = IsCa::ExplicitNoCa);
+    files.issue("forged", "admin", Some(&alice), |_| {});
+    let broker = Broker::start(&files, "ssl.truststore.location=@alice.crt\nssl.client.auth=required");
+    assert!(broker.serves("ssl.truststore.location=@node.crt\nssl.keystore.location=@alice.pem"));
+    assert!(!broker.serves("ssl.truststore.location=@node.crt\nssl.keystore.location=@forged.pem"));
+    broker.await_log("'CN=alice', which is not a CA");
+}
+
+/// Goal: a node that other nodes would reject does not start, and the error says why.
+#[test]
+fn a_certificate_that_peers_reject_stops_the_start() {
+    let files = Files::new();
+    let (ca, other) = (files.authority("ca"), files.authority("other"));
+    let node = files.issue("node", "node", Some(&ca), |_| {});
+    files.issue("foreign", "node", Some(&other), |_| {});
+    files.issue("forged", "peer", Some(&node), |_| {});
+    files.issue("server", "node", Some(&ca), |it| {
+        it.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth]
+    });
+    files.issue("expired", "node", Some(&ca), |it| it.not_after = rcgen::date_time_ymd(2020, 1, 1));
+    assert_eq!(files.check(""), None);
+    assert_eq!(files.check("ssl.keystore.location=@server.pem\nssl.client.auth=none"), None);
+    for (lines, expected) in [
+        ("ssl.keystore.location=@foreign.pem", "has signed its certificate"),
+        ("ssl.keystore.location=@server.pem", "lacks clientAuth"),
+        ("ssl.keystore.location=@expired.pem", "has expired"),
+        ("ssl.keystore.location=@forged.pem\nssl.truststore.location=@node.crt", "not a CA"),
+        ("listener.name.controller.ssl.keystore.location=@foreign.pem", "on listener CONTROLLER"),
+        ("advertised.listeners=MAIN://elsewhere.test:9092", "and not for elsewhere.test"),
+        ("listener.name.mian.ssl.client.auth=required", "no TLS listener named mian"),
+        ("ssl.provider=BCJSSE", "'BCJSSE' is refused"),
+    ] {
+        let error = files.check(lines).expect(lines);
+        assert!(error.contains(expected), "{lines}: {error}");
+    }
+}
+
+/// Goal: a store change that cannot work is refused in the response and not stored; one that can is used, described without
+/// secrets, and survives a restart.
+#[test]
+fn store_changes_are_validated_before_they_are_stored() {
+    const CLIENT: &str = "ssl.truststore.location=@ca.crt";
+    let files = Files::new();
+    let (ca, other) = (files.authority("ca"), files.authority("other"));
+    files.issue("node", "node", Some(&ca), |_| {});
+    files.issue("renamed", "another", Some(&ca), |_| {});
+    files.issue("foreign", "node", Some(&other), |_| {});
+    files.issue("fewer", "node", Some(&ca), |params| params.subject_alt_names.truncate(1));
+    files.issue("more", "node", Some(&ca), |params| {
+        params.subject_alt_names.push(rcgen::SanType::DnsName("more.test".try_into().expect("a name")));
+    });
+    let settings = format!("{CLIENT}\nlistener.name.main.ssl.key.password=hush");
+    let broker = Broker::start(&files, &settings);
+    let configs = |arguments: &[&str]| {
+        broker.command(CLIENT, &[&["kafka-configs", "--broker", "1"], arguments].concat())
+    };
+    let alter = |change: &str| {
+        configs(&["--alter", "--add-config", &files.resolve(&format!("listener.name.{change}"))])
+    };
+    let described = |arguments: &[&str]| String::from_utf8(configs(arguments).stdout).expect("text");
+    for (change, expected) in [
+        ("main.ssl.keystore.location=@missing.pem", "cannot be read"),
+        ("main.ssl.keystore.location=@renamed.pem", "ssl.allow.dn.changes"),
+        ("main.ssl.keystore.location=@fewer.pem", "ssl.allow.san.changes"),
+        ("main.ssl.keystore.location=@foreign.pem", "other nodes would reject"),
+        ("main.ssl.truststore.location=@other.crt", "could not connect"),
+        ("mian.ssl.keystore.location=@more.pem", "no listener of this name"),
+        ("main.ssl.client.auth=required", "restart the broker"),
+    ] {
+        let output = alter(change);
+        assert!(
+            !output.status.success() && stderr(&output).contains(expected),
+            "{change}: {}",
+            stderr(&output)
+        );
+    }
+    assert!(!described(&["--describe"]).contains("listener.name"));
+    let output = alter("main.ssl.keystore.location=@more.pem");
+    assert!(output.status.success(), "{}", stderr(&output));
+    let is_new = |broker: &Broker<'_>| {
+        broker.await_log("reloaded the keystore");
+        // The old certificate has fewer names than the one in use, and is refused now.
+        let change = files.resolve("listener.name.main.ssl.keystore.location=@node.pem");
+        let arguments = ["kafka-configs", "--broker", "1", "--alter", "--add-config", &change];
+        stderr(&broker.command(CLIENT, &arguments)).contains("more.test")
+    };
+    let all = described(&["--describe", "--all"]);
+    assert!(all.contains(&files.resolve("listener.name.main.ssl.keystore.location=@more.pem")), "{all}");
+    assert!(all.contains("listener.name.main.ssl.key.password=") && !all.contains("hush"), "{all}");
+    assert!(is_new(&broker));
+    drop(broker);
+    assert!(is_new(&Broker::start(&files, &settings)));
+}
+
+/// Goal: a listener that asks for no client certificate needs neither a truststore nor CA certificates of the system.
+#[test]
+fn a_listener_without_client_authentication_needs_no_truststore() {
+    let files = Files::new();
+    files.issue("node", "node", None, |_| {});
+    assert!(Broker::start(&files, "").serves("ssl.truststore.location=@node.crt"));
+}
