@@ -22,22 +22,37 @@ use crate::types::{BrokerId, LeaderEpoch, Offset};
 /// A follower that does not say its broker epoch: its registration is not compared.
 const UNKNOWN_BROKER_EPOCH: i64 = -1;
 
+/// For how many fetches the high watermark waits for a follower that has caught up and is not in the ISR yet.
+///
+/// Without the wait, a follower of a busy partition might never reach the high watermark. Kafka waits for
+/// `replica.lag.time.max.ms` after the follower last caught up, however much it has to copy (`ReplicaState.isCaughtUp`).
+const JOIN_FETCHES: u8 = 4;
+
 /// How far a follower has come.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Progress {
     /// Everything below is on the follower, as its flush policy counts it. `None` until it has fetched in this epoch.
     pub(crate) log_end_offset: Option<Offset>,
     pub(crate) log_start_offset: Offset,
-    /// When it last held everything the leader had at that time.
-    pub(super) last_caught_up: Timestamp,
-    last_fetch: Timestamp,
-    /// The leader's end when it fetched last.
-    leader_end_at_fetch: Offset,
+    /// When it last held everything the leader had at that time. `None` if it never has.
+    pub(super) last_caught_up: Option<Timestamp>,
+    /// The time of its latest fetch, and the leader's log end offset at that time.
+    last_fetch: Option<(Timestamp, Offset)>,
+    /// What is left of [`JOIN_FETCHES`] since it last caught up.
+    join_fetches: u8,
     /// Of the registration it fetches under.
     broker_epoch: i64,
     /// It has begun with an empty log in this epoch, when tombstones and markers were missing here below this offset, and in the
     /// life of its broker that has this epoch: in the next one its disk may be back at an older state.
     copies_since: Option<(Offset, i64)>,
+}
+
+impl Progress {
+    /// The follower was removed from the ISR, restarted or truncated its log: it has to catch up again before the high watermark
+    /// waits for it.
+    fn reset_catch_up(&mut self) {
+        (self.last_fetch, self.join_fetches) = (None, 0);
+    }
 }
 
 /// What a follower's fetch says about it.
@@ -151,6 +166,11 @@ impl Leader {
             // Recorded, or overtaken by another change: either way it can not happen any more.
             self.proposal = None;
         }
+        for removed in self.state.isr.iter().filter(|id| !state.isr.contains(id)) {
+            if let Some(progress) = self.followers.get_mut(removed) {
+                progress.reset_catch_up();
+            }
+        }
         self.state = state;
         self.take_assignment(cx);
     }
@@ -165,9 +185,9 @@ impl Leader {
             followers.entry(*id).or_insert_with(|| Progress {
                 log_end_offset: None,
                 log_start_offset: -1,
-                last_caught_up: if in_sync { now } else { Timestamp::default() },
-                last_fetch: Timestamp::default(),
-                leader_end_at_fetch: 0,
+                last_caught_up: in_sync.then_some(now),
+                last_fetch: None,
+                join_fetches: 0,
                 broker_epoch: UNKNOWN_BROKER_EPOCH,
                 copies_since: None,
             });
@@ -211,7 +231,9 @@ impl Leader {
         }
         let counts = |id: BrokerId, progress: &Progress| {
             self.is_in_maximal_isr(cx.config, id)
-                || (self.is_eligible(cx, id, progress) && !self.is_late(cx, progress))
+                || (progress.join_fetches > 0
+                    && self.is_eligible(cx, id, progress)
+                    && !self.is_late(cx, progress))
         };
         let ends = self.followers.iter().filter(|(id, progress)| counts(**id, progress));
         ends.map(|(_, progress)| progress.log_end_offset.unwrap_or(-1)).chain([stable_end]).min()
@@ -225,15 +247,21 @@ impl Leader {
     pub(crate) fn on_fetch(&mut self, now: Timestamp, fetch: FollowerFetch, log_end_offset: Offset) -> bool {
         let progress =
             self.followers.get_mut(&fetch.replica).expect("every follower that is accepted has an entry");
-        if fetch.fetch_offset >= log_end_offset {
-            progress.last_caught_up = progress.last_caught_up.max(now);
-        } else if fetch.fetch_offset >= progress.leader_end_at_fetch {
-            progress.last_caught_up = progress.last_caught_up.max(progress.last_fetch);
+        let has_truncated = progress.log_end_offset.is_some_and(|end| fetch.fetch_offset < end);
+        if has_truncated || progress.broker_epoch != fetch.broker_epoch {
+            progress.reset_catch_up();
         }
+        let caught_up = if fetch.fetch_offset >= log_end_offset {
+            Some(now)
+        } else {
+            progress.last_fetch.filter(|(_, end)| fetch.fetch_offset >= *end).map(|(at, _)| at)
+        };
+        progress.last_caught_up = progress.last_caught_up.max(caught_up);
+        progress.join_fetches =
+            if caught_up.is_some() { JOIN_FETCHES } else { progress.join_fetches.saturating_sub(1) };
         progress.log_end_offset = Some(fetch.fetch_offset);
         let start = core::mem::replace(&mut progress.log_start_offset, fetch.log_start_offset);
-        progress.leader_end_at_fetch = log_end_offset;
-        progress.last_fetch = now;
+        progress.last_fetch = Some((now, log_end_offset));
         progress.broker_epoch = fetch.broker_epoch;
         start != fetch.log_start_offset
     }
@@ -241,8 +269,8 @@ impl Leader {
     /// A follower has fetched at that time, and had everything, although nobody looked at this partition: nothing has come since.
     pub(crate) fn had_all(&mut self, replica: BrokerId, at: Timestamp) {
         if let Some(progress) = self.followers.get_mut(&replica) {
-            progress.last_caught_up = progress.last_caught_up.max(at);
-            progress.last_fetch = progress.last_fetch.max(at);
+            progress.last_caught_up = progress.last_caught_up.max(Some(at));
+            progress.last_fetch = progress.last_fetch.map(|(before, end)| (before.max(at), end));
         }
     }
 
@@ -423,7 +451,9 @@ impl Leader {
     }
 
     fn is_late(&self, cx: &Cx<'_>, progress: &Progress) -> bool {
-        progress.last_caught_up.after_ms(cx.config.replica_lag_time_max_ms) < cx.now.monotonic
+        progress
+            .last_caught_up
+            .is_none_or(|at| at.after_ms(cx.config.replica_lag_time_max_ms) < cx.now.monotonic)
     }
 
     /// Checks what must hold after every verb.

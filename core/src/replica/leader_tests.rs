@@ -36,13 +36,68 @@ fn the_high_watermark_waits_for_the_isr_and_for_who_may_join_it() {
     for (replica, end) in [(2, 30), (3, 40), (4, 50), (5, 10)] {
         fetched(&stage, &mut leader, replica, end, 0);
     }
-    assert_eq!(leader.committed_end(&stage.cx(), 60, 1), Some(10), "5 is on its way");
+    leader.on_fetch(stage.now.monotonic, fetch(5, 10), 10);
+    assert_eq!(leader.committed_end(&stage.cx(), 60, 1), Some(10), "5 has caught up and is about to join");
     stage.image.brokers.get_mut(&5).expect("registered").fenced = true;
     assert_eq!(leader.committed_end(&stage.cx(), 60, 1), Some(30), "it may not join");
     stage.image.brokers.get_mut(&5).expect("registered").fenced = false;
     stage.advance_ms(LAG_MS + 1000);
     assert_eq!(leader.committed_end(&stage.cx(), 60, 1), Some(30), "it has lagged for too long");
     assert_eq!(leader.committed_end(&stage.cx(), 20, 1), Some(20), "the leader counts, too");
+}
+
+/// Whether the high watermark waits for replica 5, when the members of the ISR have fetched up to `end`.
+fn waits_for_five(stage: &mut Stage, leader: &mut Leader, end: Offset) -> bool {
+    for replica in 2..=4 {
+        leader.on_fetch(stage.now.monotonic, fetch(replica, end), end);
+    }
+    leader.committed_end(&stage.cx(), end, 1) != Some(end)
+}
+
+/// Goal: a new replica does not delay commits while it copies the log, even if the leader's clock has only just started.
+#[test]
+fn a_replica_that_has_never_caught_up_delays_no_commit() {
+    let (mut stage, mut leader) = stage();
+    assert!(stage.now.monotonic < crate::time::Timestamp::default().after_ms(LAG_MS));
+    assert!(!waits_for_five(&mut stage, &mut leader, 1_000), "before its first fetch");
+    for offset in (0..1_000).step_by(100) {
+        leader.on_fetch(stage.now.monotonic, fetch(5, offset), 1_000);
+        assert!(!waits_for_five(&mut stage, &mut leader, 1_000), "at offset {offset}");
+    }
+    leader.on_fetch(stage.now.monotonic, fetch(5, 1_000), 1_010);
+    assert!(waits_for_five(&mut stage, &mut leader, 1_010), "it is only one fetch behind now");
+}
+
+/// Goal: a follower that was caught up seconds ago, and comes back far behind, does not delay commits. Method: it is removed from
+/// the ISR, restarts, or truncates its log.
+#[test]
+fn a_follower_that_returns_far_behind_delays_no_commit() {
+    for (was_in_isr, broker_epoch, offset) in [(true, -1, 100), (false, 0, 100), (false, -1, 40)] {
+        let (mut stage, mut leader) = stage();
+        if was_in_isr {
+            let isr = vec![1, 2, 3, 4, 5];
+            leader.on_state(&stage.cx(), PartitionState { partition_epoch: 2, isr, ..state() });
+        }
+        leader.on_fetch(stage.now.monotonic, fetch(5, 100), 100);
+        leader.on_state(&stage.cx(), PartitionState { partition_epoch: 3, ..state() });
+        stage.advance_ms(5_000);
+        for offset in (offset..10_000).step_by(1_000) {
+            leader.on_fetch(stage.now.monotonic, FollowerFetch { broker_epoch, ..fetch(5, offset) }, 10_000);
+            assert!(!waits_for_five(&mut stage, &mut leader, 10_000), "{was_in_isr} {broker_epoch} {offset}");
+        }
+    }
+}
+
+/// Goal: whatever makes a follower outside the ISR fall behind, commits wait for a few of its fetches, not for the whole copy.
+#[test]
+fn commits_wait_for_a_bounded_number_of_fetches_outside_the_isr() {
+    let (mut stage, mut leader) = stage();
+    leader.on_fetch(stage.now.monotonic, fetch(5, 100), 100);
+    let delaying = (100..1_000).filter(|offset| {
+        leader.on_fetch(stage.now.monotonic, fetch(5, *offset), 10_000);
+        waits_for_five(&mut stage, &mut leader, 10_000)
+    });
+    assert_eq!(delaying.count(), 4);
 }
 
 /// Goal: nothing is committed by fewer than `min.insync.replicas`, and nobody asks for more than there are. Source: KIP-966.
