@@ -50,7 +50,7 @@ pub(crate) fn describe(
             return refused(ErrorCode::INVALID_REQUEST, message.into());
         }
     };
-    let selected = node.env.image.acls().iter().filter(|acl| filter.selects(acl));
+    let selected = node.env.image.acls().select(&filter).into_iter().map(|(_, acl)| acl);
     let resources = described(selected);
     Some(DescribeAclsResponse { error_message: None, resources, ..DescribeAclsResponse::default() }.into())
 }

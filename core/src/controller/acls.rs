@@ -33,17 +33,14 @@ impl Controller {
         cx: &mut Cx<'_>,
         request: &CreateAclsRequest,
     ) -> Result<Outcome, Refusal> {
-        let mut known: SortedSet<Acl> = SortedSet::new();
-        if !request.creations.is_empty() {
-            known.extend(self.image.acls().iter().cloned());
-        }
+        let mut created: SortedSet<Acl> = SortedSet::new();
         let mut records: Vec<MetadataRecord> = Vec::new();
         let mut results = Vec::with_capacity(request.creations.len());
         for creation in &request.creations {
             let mut result = AclCreationResult { error_code: ErrorCode::NONE, error_message: None };
             match check(creation) {
                 Ok(acl) => {
-                    if known.insert(acl) {
+                    if !self.image.acls().contains(&acl) && created.insert(acl) {
                         records.push(record(cx.rng.uuid(), creation).into());
                     }
                 }
@@ -77,10 +74,9 @@ impl Controller {
                     };
                 }
             };
-            let selected = self.image.acls_with_ids().filter(|(_, acl)| filter.selects(acl));
-            let matching_acls = selected.map(|(id, acl)| {
+            let matching_acls = self.image.acls().select(&filter).into_iter().map(|(id, acl)| {
                 removed.insert(id);
-                DeleteAclsMatchingAcl::from(&acl)
+                DeleteAclsMatchingAcl::from(acl)
             });
             DeleteAclsFilterResult {
                 error_code: ErrorCode::NONE,

@@ -21,7 +21,7 @@ use klamm_wire::{ClusterId, Str, Uuid};
 
 use crate::config::{Config, ConfigLayers, GroupConfig, Overrides, TopicConfig};
 use crate::quota::Quotas;
-use crate::security::acl::{Acl, Acls};
+use crate::security::acl::Acls;
 use crate::security::sasl::{Credential, Scram};
 use crate::sorted::SortedMap;
 use crate::types::{BrokerId, Offset, TopicIdPartition};
@@ -243,7 +243,7 @@ impl MetadataImage {
 
     /// Every controller that has said what it can do.
     pub(crate) fn controllers(&self) -> impl Iterator<Item = &RegisterControllerRecord> {
-        self.kept.values().filter_map(|record| match record {
+        self.kept.range(Kept::Controller(BrokerId::MIN)..).map_while(|(_, record)| match record {
             MetadataRecord::RegisterController(controller) => Some(controller),
             _ => None,
         })
@@ -259,14 +259,6 @@ impl MetadataImage {
         &self.quotas
     }
 
-    /// Every access rule with the id of its record.
-    pub(crate) fn acls_with_ids(&self) -> impl Iterator<Item = (Uuid, Acl)> {
-        self.kept.values().filter_map(|record| match record {
-            MetadataRecord::AccessControlEntry(record) => Some((record.id, Acl::of(record)?)),
-            _ => None,
-        })
-    }
-
     /// What is kept of a user's password.
     pub fn credential(&self, scram: Scram, name: &str) -> Option<Credential> {
         match self.kept.get(&Kept::Scram(name.into(), scram.id()))? {
@@ -277,7 +269,7 @@ impl MetadataImage {
 
     /// Everybody who can log in by SCRAM, once for each mechanism, ordered by name.
     pub(crate) fn scram_users(&self) -> impl Iterator<Item = &UserScramCredentialRecord> {
-        self.kept.values().filter_map(|record| match record {
+        self.kept.range(Kept::Scram("".into(), i8::MIN)..).map_while(|(_, record)| match record {
             MetadataRecord::UserScramCredential(record) => Some(record),
             _ => None,
         })
@@ -298,7 +290,7 @@ impl MetadataImage {
 
     /// Every delegation token, ordered by id.
     pub(crate) fn tokens(&self) -> impl Iterator<Item = &DelegationTokenRecord> {
-        self.kept.values().filter_map(|record| match record {
+        self.kept.range(Kept::Token("".into())..).map_while(|(_, record)| match record {
             MetadataRecord::DelegationToken(record) => Some(record),
             _ => None,
         })

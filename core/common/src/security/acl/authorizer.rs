@@ -127,27 +127,24 @@ impl Authorizer {
         if self.decide(acls, asker, operation, resource_type, "hardcode").is_allowed() {
             return true;
         }
-        let is_meant = |acl: &&Acl| {
-            let principal = Principal::parse(&acl.principal);
-            (&*acl.principal == "User:*" || principal.as_ref() == Some(&asker.principal))
-                && Host::parse(&acl.host).includes(&asker.host)
-                && (acl.operation == operation || acl.operation == Operation::All)
+        let is_denied = |pattern, name: &str| {
+            let rules = acls.named(resource_type, pattern, name);
+            let found = rules.and_then(|rules| rules.decide(&asker.principal, &asker.host, operation));
+            found.is_some_and(|acl| acl.permission == Permission::Deny)
         };
-        let (mut denied, mut allowed) = (BTreeSet::new(), BTreeSet::new());
-        for acl in acls.of_type(resource_type).filter(is_meant) {
-            let names = if acl.permission == Permission::Deny { &mut denied } else { &mut allowed };
-            names.insert((acl.pattern, &*acl.name));
-        }
-        let any = (PatternType::Literal, "*");
-        if denied.contains(&any) {
+        if is_denied(PatternType::Literal, "*") {
             return false;
         }
-        let is_free = |(pattern, name): &(PatternType, &str)| {
-            let ends = name.char_indices().map(|(at, c)| at + c.len_utf8());
-            let mut beginnings = ends.map(|end| (PatternType::Prefixed, &name[..end]));
-            let is_denied = *pattern == PatternType::Literal && denied.contains(&(*pattern, *name));
-            !is_denied && !beginnings.any(|beginning| denied.contains(&beginning))
+        let is_free = |acl: &Acl| {
+            let (name, is_literal) = (&*acl.name, acl.pattern == PatternType::Literal);
+            let mut prefixes = name.char_indices().map(|(at, c)| &name[..at + c.len_utf8()]);
+            match is_literal {
+                true if name == "*" => true,
+                true if is_denied(PatternType::Literal, name) => false,
+                _ => !prefixes.any(|prefix| is_denied(PatternType::Prefixed, prefix)),
+            }
         };
-        allowed.contains(&any) || allowed.iter().any(is_free)
+        let mut grants = acls.grants(&asker.principal, operation, resource_type);
+        grants.any(|acl| Host::parse(&acl.host).includes(&asker.host) && is_free(acl))
     }
 }

@@ -1,13 +1,17 @@
 //! The rules of a cluster, arranged so that those about one resource are found at once.
 
 use alloc::collections::BTreeMap;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
 use klamm_wire::{Str, Uuid};
 
-use super::{Acl, Host, Operation, PatternType, Permission, ResourceType};
+use super::{Acl, Filter, Host, Operation, PatternFilter, PatternType, Permission, ResourceType};
 use crate::security::Principal;
+
+/// The principal that stands for every user.
+const EVERYBODY: &str = "User:*";
 
 /// Every rule, by what it is about.
 ///
@@ -15,8 +19,13 @@ use crate::security::Principal;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Acls {
     types: BTreeMap<ResourceType, OfType>,
+    /// The ACLs that allow something, by principal.
+    grants: BTreeMap<GrantKey, Acl>,
     count: usize,
 }
+
+/// Principal, resource type, operation and id of an ACL.
+type GrantKey = (Str, ResourceType, Operation, Uuid);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct OfType {
@@ -54,6 +63,10 @@ impl Acls {
 
     /// Adds a rule. One whose principal is no `TYPE:NAME` fits nobody, and still shows that somebody cares for the resource.
     pub fn insert(&mut self, id: Uuid, acl: Acl) {
+        self.remove(id, &acl);
+        if acl.permission == Permission::Allow {
+            self.grants.insert(grant_key(id, &acl), acl.clone());
+        }
         let of_name = self.types.entry(acl.resource_type).or_default().names_mut(acl.pattern);
         let entries = of_name.entry(acl.name.clone()).or_default().entries_mut(&acl.principal);
         let entry = Entry {
@@ -63,13 +76,8 @@ impl Acls {
             permission: acl.permission,
             acl,
         };
-        match entries.binary_search_by_key(&id, |entry| entry.id) {
-            Ok(at) => entries[at] = entry,
-            Err(at) => {
-                entries.insert(at, entry);
-                self.count += 1;
-            }
-        }
+        entries.insert(entries.partition_point(|entry| entry.id < id), entry);
+        self.count += 1;
     }
 
     /// Takes a rule back; does nothing if there is none of that id about this.
@@ -78,10 +86,13 @@ impl Acls {
         let names = of_type.names_mut(acl.pattern);
         let Some(of_name) = names.get_mut(&acl.name) else { return };
         let entries = of_name.entries_mut(&acl.principal);
-        let before = entries.len();
-        entries.retain(|entry| entry.id != id);
-        self.count -= before - entries.len();
-        of_name.by_principal.retain(|_, entries| !entries.is_empty());
+        if let Ok(at) = entries.binary_search_by_key(&id, |entry| entry.id) {
+            self.grants.remove(&grant_key(id, &entries.remove(at).acl));
+            self.count -= 1;
+        }
+        if entries.is_empty() {
+            of_name.by_principal.remove(&principal_of(&acl.principal));
+        }
         if of_name.is_empty() {
             names.remove(&acl.name);
         }
@@ -92,18 +103,69 @@ impl Acls {
 
     /// Every rule, ordered by what it is about.
     pub fn iter(&self) -> impl Iterator<Item = &Acl> {
-        self.of_types(|_| true)
+        self.all_entries().map(|entry| &entry.acl)
     }
 
-    /// Every rule about resources of a type.
-    pub(super) fn of_type(&self, resource_type: ResourceType) -> impl Iterator<Item = &Acl> {
-        self.of_types(move |found| found == resource_type)
+    fn all_entries(&self) -> impl Iterator<Item = &Entry> {
+        let names = self.types.values().flat_map(|it| it.literal.values().chain(it.prefixed.values()));
+        names.flat_map(OfName::iter)
     }
 
-    fn of_types(&self, wanted: impl Fn(ResourceType) -> bool) -> impl Iterator<Item = &Acl> {
-        let types = self.types.iter().filter(move |(found, _)| wanted(**found)).map(|(_, of_type)| of_type);
-        let names = types.flat_map(|of_type| of_type.literal.values().chain(of_type.prefixed.values()));
-        names.flat_map(OfName::iter).map(|entry| &entry.acl)
+    /// Whether this ACL exists. Only the ACLs of its principal on its resource pattern are compared.
+    pub fn contains(&self, acl: &Acl) -> bool {
+        let of_name = self.named(acl.resource_type, acl.pattern, &acl.name);
+        of_name.is_some_and(|it| it.entries(&acl.principal).iter().any(|entry| entry.acl == *acl))
+    }
+
+    /// The ACLs that match a filter, with their ids.
+    pub fn select(&self, filter: &Filter) -> Vec<(Uuid, &Acl)> {
+        let selected = self.candidates(filter).into_iter().filter(|entry| filter.selects(&entry.acl));
+        selected.map(|entry| (entry.id, &entry.acl)).collect()
+    }
+
+    /// The ACLs that have to be compared with a filter: all of them, unless it names a resource.
+    pub(super) fn candidates(&self, filter: &Filter) -> Vec<&Entry> {
+        let Some(name) = filter.name.as_ref().filter(|_| filter.pattern != PatternFilter::Match) else {
+            return self.all_entries().collect();
+        };
+        let mut found = Vec::new();
+        let patterns = self.types.values().flat_map(|of_type| [&of_type.literal, &of_type.prefixed]);
+        for of_name in patterns.filter_map(|names| names.get(name)) {
+            match &filter.principal {
+                Some(principal) => found.extend(of_name.entries(principal)),
+                None => found.extend(of_name.iter()),
+            }
+        }
+        found
+    }
+
+    /// The ACLs that allow a principal, or every user, an operation on resources of a type, from any host.
+    pub(super) fn grants(
+        &self,
+        principal: &Principal,
+        operation: Operation,
+        resource_type: ResourceType,
+    ) -> impl Iterator<Item = &Acl> {
+        let principals = [Str::from(principal.to_string()), Str::from(EVERYBODY)];
+        let keys = principals.into_iter().flat_map(move |it| [(it.clone(), operation), (it, Operation::All)]);
+        keys.flat_map(move |(principal, operation)| {
+            let key = |id| (principal.clone(), resource_type, operation, Uuid(id));
+            self.grants.range(key([0; 16])..=key([u8::MAX; 16])).map(|(_, acl)| acl)
+        })
+    }
+
+    /// The ACLs of exactly this resource pattern.
+    pub(super) fn named(
+        &self,
+        resource_type: ResourceType,
+        pattern: PatternType,
+        name: &str,
+    ) -> Option<&OfName> {
+        let of_type = self.types.get(&resource_type)?;
+        match pattern {
+            PatternType::Literal => of_type.literal.get(name),
+            PatternType::Prefixed => of_type.prefixed.get(name),
+        }
     }
 
     /// Calls `look` with the rules for each name that the resource falls under, the longest first, until it returns `false`.
@@ -159,11 +221,17 @@ impl OfName {
     }
 
     fn entries_mut(&mut self, principal: &str) -> &mut Vec<Entry> {
-        if principal == "User:*" {
+        if principal == EVERYBODY {
             return &mut self.everybody;
         }
-        let (kind, name) = principal.split_once(':').unwrap_or(("", principal));
-        self.by_principal.entry(Principal { kind: kind.into(), name: name.into() }).or_default()
+        self.by_principal.entry(principal_of(principal)).or_default()
+    }
+
+    fn entries(&self, principal: &str) -> &[Entry] {
+        if principal == EVERYBODY {
+            return &self.everybody;
+        }
+        self.by_principal.get(&principal_of(principal)).map_or(&[], Vec::as_slice)
     }
 
     fn iter(&self) -> impl Iterator<Item = &Entry> {
@@ -205,6 +273,15 @@ impl Entry {
                 _ => false,
             }
     }
+}
+
+fn principal_of(text: &str) -> Principal {
+    let (kind, name) = text.split_once(':').unwrap_or(("", text));
+    Principal { kind: kind.into(), name: name.into() }
+}
+
+fn grant_key(id: Uuid, acl: &Acl) -> GrantKey {
+    (acl.principal.clone(), acl.resource_type, acl.operation, id)
 }
 
 /// Bytes that both begin with, in whole characters.

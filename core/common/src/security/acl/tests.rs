@@ -127,3 +127,64 @@ fn what_is_taken_back_leaves_nothing_behind() {
     }
     assert_eq!(acls, Acls::default());
 }
+
+/// Goal: InitProducerId, and creating, describing or deleting one ACL, examine no ACLs of other users or resources. Method: the
+/// candidates are counted among 10,000 others.
+#[test]
+fn lookups_examine_no_unrelated_acls() {
+    let own = acl("allow shared User:alice Write");
+    let mut acls = acls(&["allow shared User:alice Write"]);
+    for number in 0..5_000_u128 {
+        let on_own_topic = acl(&alloc::format!("allow t{number} User:u{number} Write"));
+        let on_shared_topic = acl(&alloc::format!("allow shared User:u{number} Write"));
+        acls.insert(Uuid((2 * number).to_be_bytes()), on_own_topic);
+        acls.insert(Uuid((2 * number + 1).to_be_bytes()), on_shared_topic);
+    }
+    let grants = |name| acls.grants(&Principal::user(name), Operation::Write, ResourceType::Topic).count();
+    assert_eq!((acls.len(), grants("alice"), grants("nobody")), (10_001, 1, 0));
+    let filter =
+        Filter { name: Some(own.name.clone()), principal: Some(own.principal.clone()), ..Filter::ANY };
+    assert_eq!(
+        (acls.candidates(&filter).len(), acls.select(&filter)),
+        (1, alloc::vec![(Uuid([1; 16]), &own)])
+    );
+    assert!(acls.contains(&own) && !acls.contains(&acl("allow shared User:alice Read")));
+}
+
+/// Goal: the indexes agree with a plain list. Method: seeded insertions and removals over few names, principals and operations.
+#[test]
+fn indexes_agree_with_a_list() {
+    use alloc::vec::Vec;
+
+    let mut rng = crate::rng::Rng::new(35);
+    let mut pick =
+        |words: &[&'static str]| words[usize::try_from(rng.below(words.len() as u64)).expect("small")];
+    let (mut indexed, mut list) = (Acls::default(), Vec::<(Uuid, Acl)>::new());
+    for round in 0..3_000_u128 {
+        let rule = acl(&[
+            pick(&["allow", "allow", "deny"]),
+            pick(&["a", "ab", "b", "a~", "ab~", "*"]),
+            pick(&["User:a", "User:b", "User:*"]),
+            pick(&["Write", "Read", "All"]),
+            pick(&["*", "10.0.0.5", "10.0.0.9"]),
+        ]
+        .join(" "));
+        assert_eq!(indexed.contains(&rule), list.iter().any(|(_, known)| *known == rule));
+        let filter =
+            Filter { name: Some(rule.name.clone()), principal: Some(rule.principal.clone()), ..Filter::ANY };
+        assert_eq!(indexed.select(&filter).len(), list.iter().filter(|(_, it)| filter.selects(it)).count());
+        indexed.insert(Uuid(round.to_be_bytes()), rule.clone());
+        list.push((Uuid(round.to_be_bytes()), rule));
+        if list.len() > 8 {
+            let (id, oldest) = list.remove(0);
+            indexed.remove(id, &oldest);
+        }
+        // These names stand for all others: each pattern matches one of them that no longer pattern does.
+        let may_write =
+            ["a", "ab", "b", "ax", "abx", "x"].iter().any(|it| may(&indexed, "a", Operation::Write, it));
+        let asker = asker("a", "10.0.0.5");
+        let any =
+            Authorizer::default().decide_for_any(&indexed, &asker, Operation::Write, ResourceType::Topic);
+        assert_eq!(any, may_write, "{list:?}");
+    }
+}
