@@ -135,6 +135,7 @@ impl Node {
         directory.synced.clear();
         directory.synced_before.clear();
         directory.forgetting.clear();
+        directory.deleted_names.clear();
         directory.begin_lower.clear();
         directory.begin_lower_next.clear();
         directory.after_recovery_points.clear();

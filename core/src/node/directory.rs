@@ -77,6 +77,9 @@ pub(crate) struct Directory {
     /// Of the checkpoints by which a log is opened, those that may still speak of a log of an earlier topic.
     /// Until there are none, no log is created: it could be opened by what was true of its namesake.
     pub(crate) forgetting: SortedSet<Checkpoint>,
+    /// Deleted logs that the checkpoints on the disk may still list. They are dropped with the next periodic checkpoints, or as soon
+    /// as a new log needs one of the names.
+    pub(crate) deleted_names: SortedSet<TopicPartition>,
     /// Answers that leave once the log starts that are written next, or now, are durable.
     pub(crate) after_log_starts: Vec<(Ticket, Response)>,
     pub(crate) after_next_log_starts: Vec<(Ticket, Response)>,
@@ -150,6 +153,7 @@ impl Directory {
             writing: SortedSet::new(),
             stale: SortedSet::new(),
             forgetting: SortedSet::new(),
+            deleted_names: SortedSet::new(),
             after_log_starts: Vec::new(),
             after_next_log_starts: Vec::new(),
             begin_lower: Vec::new(),

@@ -32,6 +32,7 @@ impl Node {
         if !self.opening.insert(id) && self.unnamed.iter().any(|(_, other)| *other == id) {
             return; // It waits for its name already.
         }
+        self.release_name(now, fx, &name);
         let is_taken = self.is_name_taken(&name) || self.deleting.contains_key(&id);
         if self.phase >= Phase::Logs && is_taken {
             self.unnamed.push((name, id));

@@ -30,7 +30,7 @@ impl Node {
         result: Result<DiskDone, DiskError>,
     ) {
         let Some(partition) = self.deleting.get_mut(&id) else { return };
-        let dir = partition.dir;
+        let (dir, name) = (partition.dir, partition.name.clone());
         let woken = partition.on_disk(&mut self.env.cx(now, fx), op, result);
         if let Some(error) = woken.failed {
             return self.fail_directory(fx, dir, error);
@@ -45,7 +45,18 @@ impl Node {
             self.hasten_deletion(now, fx, id);
         }
         if woken.renamed && self.phase != Phase::Stopping {
-            self.forget_names(now, fx, dir);
+            // Rewriting the checkpoints takes time in proportion to all logs of the directory, so it waits until it is needed.
+            self.directories[usize::from(dir)].deleted_names.insert(name);
+            self.open_unnamed(now, fx);
+        }
+    }
+
+    /// Rewrites the checkpoints that may still list a deleted log of this name. The name is taken until they are durable.
+    pub(crate) fn release_name(&mut self, now: Now, fx: &mut Effects, name: &TopicPartition) {
+        for dir in self.online_indexes() {
+            if self.directories[usize::from(dir)].deleted_names.contains(name) {
+                self.forget_names(now, fx, dir);
+            }
         }
     }
 

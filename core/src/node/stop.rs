@@ -34,8 +34,12 @@ pub(crate) enum Leaving {
 impl Node {
     /// Writes the checkpoints of a directory.
     pub(crate) fn write_checkpoints(&mut self, now: Now, fx: &mut Effects, dir: DirIndex) {
-        for checkpoint in ALL {
-            self.write_checkpoint(now, fx, dir, checkpoint);
+        if self.directories[usize::from(dir)].deleted_names.is_empty() {
+            for checkpoint in ALL {
+                self.write_checkpoint(now, fx, dir, checkpoint);
+            }
+        } else {
+            self.forget_names(now, fx, dir);
         }
         self.arm_checkpoint(now, dir);
     }
@@ -82,6 +86,7 @@ impl Node {
 
     /// Makes the checkpoints forget logs that are gone, before another log gets the name of one.
     pub(crate) fn forget_names(&mut self, now: Now, fx: &mut Effects, dir: DirIndex) {
+        self.directories[usize::from(dir)].deleted_names.clear();
         for checkpoint in ALL {
             self.directories[usize::from(dir)].forgetting.insert(checkpoint);
             self.write_checkpoint(now, fx, dir, checkpoint);
