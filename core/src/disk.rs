@@ -74,7 +74,7 @@ impl DiskOp {
         let log = |op: &LogOp| matches!(op, LogOp::Create | LogOp::Delete | LogOp::Compact { .. });
         match &self.owner {
             Owner::Log(_, op) => log(op),
-            Owner::Checkpoint(..) => true,
+            Owner::Checkpoint(..) | Owner::Scrub(_) => true,
             // A replica that is closed for it waits.
             Owner::Move(_, op) => *op != MoveOp::Finish,
             Owner::Boot(_) | Owner::Quorum(_) => false,
@@ -100,6 +100,8 @@ pub enum Owner {
     Quorum(QuorumOp),
     /// A replica on its way to another log directory of its broker.
     Move(TopicIdPartition, MoveOp),
+    /// The scrubber, which reads a partition's segments to verify them. Its reads should bypass caches.
+    Scrub(TopicIdPartition),
 }
 
 impl Owner {
@@ -112,6 +114,7 @@ impl Owner {
             Self::Log(partition, _) => Lane::Log(*partition),
             Self::Quorum(_) => Lane::Quorum,
             Self::Move(partition, _) => Lane::Move(*partition),
+            Self::Scrub(_) => Lane::Scrub,
         }
     }
 }
@@ -131,6 +134,8 @@ pub enum Lane {
     Quorum,
     /// What is read and written to move one partition's log.
     Move(TopicIdPartition),
+    /// The reads of the scrubber.
+    Scrub,
 }
 
 /// The steps of a start and of an orderly stop.

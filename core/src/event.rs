@@ -42,7 +42,7 @@ pub enum Event {
         log_end_offset: Offset,
     },
     /// A log lacks records that its disk had synced: some were damaged, or files are gone. This replica is neither in sync nor
-    /// eligible any more, and is copied from the others. What stood in the place of the records is set aside as `*.damaged`.
+    /// eligible any more, and is copied from the others. [`Event::DamagedFilesKept`] tells whether files were kept.
     SyncedRecordsLost {
         /// Whose.
         partition: TopicPartition,
@@ -50,6 +50,44 @@ pub enum Event {
         log_end_offset: Offset,
         /// Everything below was synced, and perhaps more.
         synced_end: Offset,
+    },
+    /// Recovery has kept what it removed from a log that lost synced records, in `*.damaged` files in the log's directory.
+    DamagedFilesKept {
+        /// Whose.
+        partition: TopicPartition,
+        /// How many files.
+        files: usize,
+    },
+    /// The scrubber has found a corrupt batch.
+    CorruptSegment {
+        /// Whose.
+        partition: TopicPartition,
+        /// Base offset of the segment.
+        segment: Offset,
+        /// The first offset that is not valid.
+        offset: Offset,
+        /// Whether another replica is in sync, from which this one is copied.
+        is_repairable: bool,
+    },
+    /// The scrubber has verified a log and found no corruption.
+    LogScrubbed {
+        /// Whose.
+        partition: TopicPartition,
+        /// The first offset verified.
+        log_start_offset: Offset,
+        /// Exclusive.
+        end: Offset,
+    },
+    /// The scrubber has completed a pass over all logs of this node.
+    ScrubCompleted {
+        /// Bytes read.
+        bytes: u64,
+        /// Logs without corruption.
+        verified: u32,
+        /// Logs with corruption.
+        corrupt: u32,
+        /// Logs that could not be read, or changed too often.
+        skipped: u32,
     },
     /// A log was cut back because its leader has another history. What was committed is not among it, unless an
     /// unclean election has decided so.

@@ -11,10 +11,19 @@ pub(crate) const BROKER_LOGGER_RESOURCE: i8 = 8;
 /// The logger that the others follow until they have a level of their own.
 pub const ROOT_LOGGER: &str = "root";
 
+/// The logger of fencing, elections and ISR changes.
+pub const CLUSTER_LOGGER: &str = "klamm.cluster";
+
+/// The level of its own that [`CLUSTER_LOGGER`] starts with, given that of the root: its lines are written by default.
+pub fn initial_cluster_level(root: Level) -> Option<Level> {
+    (root == Level::default()).then_some(Level::Info)
+}
+
 /// The loggers, ordered by name, each with what it tells.
-pub const LOGGERS: [(&str, &str); 12] = [
+pub const LOGGERS: [(&str, &str); 13] = [
     ("klamm.access", "Logins, refusals, and changes of who may do what."),
     ("klamm.brokers", "Brokers that come, go and are fenced."),
+    (CLUSTER_LOGGER, "Fencing, controller and leader elections, and ISR changes, summarised."),
     ("klamm.connections", "Connections of clients and other nodes."),
     ("klamm.disks", "Log directories, and what a disk has refused."),
     ("klamm.groups", "Rebalances, and members that are gone."),
@@ -77,7 +86,8 @@ pub(crate) struct Loggers {
 
 impl Loggers {
     pub(crate) fn new(root: Level) -> Self {
-        Self { root, own: SortedMap::new() }
+        let own = initial_cluster_level(root).map(|level| (CLUSTER_LOGGER, level));
+        Self { root, own: own.into_iter().collect() }
     }
 
     /// What a logger tells.

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     Retention,
     /// When to look for a log to compact.
     Compaction,
+    /// When to start a scrub, or to read its next chunk.
+    Scrub,
     /// When to remove files that were renamed away.
     DeleteFiles(TopicIdPartition),
     /// When to go on with a replica that moves to another log directory.

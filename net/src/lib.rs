@@ -38,6 +38,7 @@ mod recent_events;
 mod replies;
 mod said;
 pub mod server;
+mod state_log;
 pub mod tickets;
 pub mod tls;
 pub mod tokens;

@@ -27,7 +27,7 @@ pub struct Limits {
     pub write_stall: Duration,
     /// Threads that read, sync and compute.
     pub disk_threads: usize,
-    /// Files held open.
+    /// Files held open, including those that wait for a sync.
     pub open_files: usize,
     /// Writes into the page cache of up to so many bytes are done by the logic thread: handing them over
     /// would cost more than doing them.

@@ -30,9 +30,30 @@ pub(crate) fn log(event: &Event) {
             tracing::warn!(target: PARTITIONS, %partition, segment, bytes, log_end_offset, "an incomplete tail was cut off");
         }
         Event::SyncedRecordsLost { partition, log_end_offset, synced_end } => {
-            let what = "the disk has lost records that were synced: this replica counts no more until it is copied from others; \
-                        damaged files are kept beside the log as *.damaged";
+            let what = "the disk has lost records that were synced: this replica leaves the ISR until it is copied from another one";
             tracing::error!(target: PARTITIONS, %partition, log_end_offset, synced_end, "{what}");
+        }
+        Event::DamagedFilesKept { partition, files } => {
+            let what =
+                "the data removed from the log is kept in *.damaged files in the partition's directory";
+            tracing::warn!(target: PARTITIONS, %partition, files, "{what}");
+        }
+        Event::CorruptSegment { partition, segment, offset, is_repairable } => {
+            let next = match is_repairable {
+                true => "the replica is repaired from an in-sync replica; check the disk",
+                false => "it cannot be repaired automatically; see \"Records are damaged\" in the runbook",
+            };
+            let file = format_args!("{segment:020}.log");
+            tracing::error!(target: DISKS, %partition, %file, offset, "the scrubber found a corrupt segment: {next}");
+        }
+        Event::LogScrubbed { partition, log_start_offset, end } => {
+            tracing::debug!(target: DISKS, %partition, log_start_offset, end, "log scrubbed");
+        }
+        Event::ScrubCompleted { bytes, verified, corrupt: 0, skipped: 0 } => {
+            tracing::info!(target: DISKS, bytes, verified, "scrub completed");
+        }
+        Event::ScrubCompleted { bytes, verified, corrupt, skipped } => {
+            tracing::warn!(target: DISKS, bytes, verified, corrupt, skipped, "scrub completed, but not every log was verified");
         }
         Event::LogTruncated { partition, from, to } => {
             tracing::info!(target: PARTITIONS, %partition, from, to, "the log is cut back: its leader has another history");
@@ -84,11 +105,10 @@ pub(crate) fn log(event: &Event) {
             tracing::info!(target: BROKERS, broker, broker_epoch, "broker fenced")
         }
         Event::UncleanElection { partition, leader, leader_epoch, is_last_known } => {
-            let what = "elected a leader that may not hold everything";
-            tracing::warn!(target: PARTITIONS, %partition, leader, leader_epoch, is_last_known, "{what}");
+            tracing::debug!(target: PARTITIONS, %partition, leader, leader_epoch, is_last_known, "unclean leader election");
         }
         Event::JoinedIsr { partition, leader_epoch, replica, .. } => {
-            tracing::info!(target: PARTITIONS, %partition, leader_epoch, replica, "in sync");
+            tracing::debug!(target: PARTITIONS, %partition, leader_epoch, replica, "replica added to the ISR");
         }
         Event::RegistrationRefused { error } => {
             tracing::warn!(target: BROKERS, %error, "the controller does not let this broker take part; it asks again");

@@ -25,6 +25,7 @@ use crate::metrics::Meters;
 use crate::observe;
 use crate::peers::Peers;
 use crate::platform::Platform;
+use crate::state_log::StateLog;
 use crate::tls::PeerTls;
 use crate::tokens::Tokens;
 
@@ -112,6 +113,7 @@ pub struct Pump<P: Platform, M: StateMachine> {
     on_event: Box<dyn FnMut(&Event) + Send>,
     ended: Option<Ended>,
     refusals: observe::Refusals,
+    state_log: StateLog,
     /// For answers of what takes its time.
     answers: mpsc::WeakSender<Arrival>,
     tokens: Arc<Tokens>,
@@ -158,6 +160,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             on_event,
             ended: None,
             refusals: observe::Refusals::default(),
+            state_log: StateLog::default(),
             answers,
             tokens: Arc::default(),
             surveys: BTreeMap::new(),
@@ -199,6 +202,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 return ended;
             }
             let deadline = self.machine.next_deadline();
+            let wake_at = deadline.into_iter().chain(self.state_log.deadline()).min();
             tokio::select! {
                 biased;
                 _ = self.life.changed() => {
@@ -207,7 +211,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                     }
                 }
                 _ = self.inputs.recv_many(&mut batch, self.batch_inputs) => {}
-                () = sleep_until(&self.platform, deadline) => {}
+                () = sleep_until(&self.platform, wake_at) => {}
                 () = self.platform.give_way(), if !self.walks.is_empty() => {}
             }
             let now = self.platform.now();
@@ -219,6 +223,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 self.machine.handle(now, Input::Wake, &mut self.effects);
             }
             self.perform();
+            self.state_log.update(now.monotonic, self.machine.node());
             self.walk_on();
         }
     }
@@ -272,6 +277,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 self.kerberos.forget(*id);
             }
             Input::Disk(op, _) => self.disk.taken_in(op),
+            Input::Shutdown => self.state_log.close(now.monotonic, self.machine.node()),
             Input::Request(id, _) if self.measures_work => return self.measure(*id, now, input),
             _ => {}
         }
@@ -335,6 +341,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             Effect::Job(job) => self.disk.compute(job),
             Effect::Observe(event) => {
                 observe::log(&event);
+                self.state_log.observe(&event);
                 if matches!(event, Event::LoginRefused { .. }) {
                     self.refusals.log(self.platform.now().monotonic, &event);
                 }

@@ -18,6 +18,9 @@ pub const VERSION: u32 = 1;
 /// What random runs took when the version was made: the first columns of a table that [`table::Table::csv`] wrote.
 const MEASURED: &str = include_str!("bugs/version-1.csv");
 
+/// Bugs that can be injected and are in no released version yet. They will be part of the next one, under these numbers.
+const NEXT_VERSION: &[Bug] = &[Bug { number: 81, flaw: Flaw::ScrubSkipsCrc, sources: &[] }];
+
 /// A bug of the set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bug {
@@ -92,6 +95,11 @@ impl Bug {
         format!("KB-{:03}", self.number)
     }
 
+    /// The version of the set that it belongs to: [`VERSION`], or the next one.
+    pub fn version(&self) -> u32 {
+        VERSION + u32::from(NEXT_VERSION.contains(self))
+    }
+
     /// What random runs took when the version was made; `None` if nobody has measured it.
     ///
     /// # Panics
@@ -129,7 +137,10 @@ pub fn all() -> &'static [Bug] {
 
 /// The bug of that id, in letters of any size, or of that name.
 pub fn find(name: &str) -> Option<&'static Bug> {
-    all().iter().find(|bug| bug.flaw.slug() == name || bug.id().eq_ignore_ascii_case(name))
+    all()
+        .iter()
+        .chain(NEXT_VERSION)
+        .find(|bug| bug.flaw.slug() == name || bug.id().eq_ignore_ascii_case(name))
 }
 
 /// The bug that a flaw puts back.
@@ -137,7 +148,7 @@ pub fn find(name: &str) -> Option<&'static Bug> {
 /// # Panics
 /// If it has no number; a test looks.
 pub fn of(flaw: Flaw) -> &'static Bug {
-    all().iter().find(|bug| bug.flaw == flaw).expect("every flaw is in the set")
+    all().iter().chain(NEXT_VERSION).find(|bug| bug.flaw == flaw).expect("every flaw has a number")
 }
 
 /// Tells sets apart: of the numbers and names in it.
@@ -155,8 +166,9 @@ mod tests {
     /// Goal: a number stands for one bug, and every flaw has one.
     #[test]
     fn every_flaw_has_a_number_of_its_own() {
-        assert!((1..).zip(all()).all(|(number, bug)| bug.number == number));
-        assert_eq!(all().len(), Flaw::ALL.len());
+        assert!((1..).zip(all().iter().chain(NEXT_VERSION)).all(|(number, bug)| bug.number == number));
+        assert_eq!(all().len() + NEXT_VERSION.len(), Flaw::ALL.len());
+        assert_eq!(["KB-080", "KB-081"].map(|id| find(id).map(Bug::version)), [Some(1), Some(2)]);
         assert!(Flaw::ALL.iter().all(|flaw| of(*flaw).flaw == *flaw));
         assert_eq!(find("kb-001"), find("ack-before-fsync"));
         assert_eq!(find("KB-000"), None);

@@ -105,6 +105,10 @@ points! {
     LostByUncleanElection = "lost-by-unclean-election",
     /// A replica was found to lack what its disk had synced.
     SyncedRecordsLost = "synced-records-lost",
+    /// The scrubber verified a log.
+    LogScrubbed = "log-scrubbed",
+    /// The scrubber found a corrupt segment.
+    CorruptionScrubbed = "corruption-found-by-scrub",
     /// Recovery found bytes at the end of a log that were no whole batches.
     TornTail = "torn-tail-cut",
     /// A node was killed before it was ready.

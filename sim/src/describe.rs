@@ -104,6 +104,8 @@ pub(crate) fn change(event: &Event, name: impl Fn(BrokerId) -> String) -> Option
         Event::SyncedRecordsLost { log_end_offset, synced_end, .. } => {
             format!("has lost the records from {log_end_offset} to {synced_end} with its disk")
         }
+        Event::DamagedFilesKept { files, .. } => format!("keeps the removed data in {files} *.damaged files"),
+        Event::CorruptSegment { offset, .. } => format!("is scrubbed and found corrupt at offset {offset}"),
         Event::LogTruncated { from, to, .. } => format!("is cut from {from} to {to}"),
         Event::LogCompacted { end, bytes_before, bytes_after, .. } => {
             format!("is compacted up to {end}, {bytes_after} bytes are left of {bytes_before}")
@@ -122,6 +124,8 @@ pub(crate) fn change(event: &Event, name: impl Fn(BrokerId) -> String) -> Option
         }
         Event::HighWatermark { .. }
         | Event::SegmentRolled { .. }
+        | Event::LogScrubbed { .. }
+        | Event::ScrubCompleted { .. }
         | Event::InternalTopicRefused { .. }
         | Event::RequestFailed { .. }
         | Event::MetadataSnapshot { .. } => return None,
@@ -135,6 +139,8 @@ pub(crate) fn partition_of(event: &Event) -> Option<&TopicPartition> {
         Event::LogLoaded { partition, .. }
         | Event::TornTail { partition, .. }
         | Event::SyncedRecordsLost { partition, .. }
+        | Event::DamagedFilesKept { partition, .. }
+        | Event::CorruptSegment { partition, .. }
         | Event::LogTruncated { partition, .. }
         | Event::LogStartMoved { partition, .. }
         | Event::LogCompacted { partition, .. }

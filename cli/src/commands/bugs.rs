@@ -44,8 +44,8 @@ impl Bugs {
         }
         let scenarios = all();
         if context.is_json() {
-            let wanted = bugs::all().iter().filter(|bug| self.name.is_none_or(|name| name == bug.flaw));
-            print_json(&wanted.map(|bug| as_json(bug, &scenarios)).collect());
+            let wanted = self.name.map_or(bugs::all(), |flaw| std::slice::from_ref(bugs::of(flaw)));
+            print_json(&wanted.iter().map(|bug| as_json(bug, &scenarios)).collect());
             return Ok(());
         }
         match self.name {
@@ -93,7 +93,7 @@ fn as_json(bug: &Bug, scenarios: &[Scenario]) -> Value {
         "mechanism": bug.flaw.mechanism(),
         "scenarios": shown(bug, scenarios).iter().map(scenario).collect::<Value>(),
         "id": bug.id(),
-        "set": bugs::VERSION,
+        "set": bug.version(),
         "sources": bug.sources.iter().map(|source| source_of(source)).collect::<Value>(),
         "level": measured.as_ref().map(|measured| measured.level().word()),
         "random_runs": measured.as_ref().map(random_runs),

@@ -223,6 +223,10 @@ flaws! {
     GaugeOutlivesLeadership = "gauge-outlives-leadership",
     /// The time line goes on telling that nobody leads a partition, when somebody has been elected.
     OutageOutlivesElection = "outage-outlives-election",
+
+    // The scrubber.
+    /// The scrubber accepts a batch because its length and offsets fit, without comparing the CRC.
+    ScrubSkipsCrc = "scrub-skips-crc",
 }
 
 impl Flaw {

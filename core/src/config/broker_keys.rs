@@ -211,6 +211,20 @@ static BROKER_KEYS: &[Key<Config>] = &[
         "How much recovery and fetches of old records read from a file at a time."
     ),
     row!(
+        "klamm.scrub.bytes.per.second",
+        Long,
+        Check::at_least(1024),
+        number!(scrub_bytes_per_second: u64),
+        "The maximum read rate of the background scan for corrupt segments, for all log directories together."
+    ),
+    row!(
+        "klamm.scrub.interval.ms",
+        Long,
+        Check::at_least(0),
+        number!(scrub_interval_ms: i64),
+        "The pause between two background scans for corrupt segments, in milliseconds; 0 disables the scan."
+    ),
+    row!(
         "klamm.synced.offset.checkpoint.interval.ms",
         Int,
         Check::at_least(0),

@@ -278,6 +278,10 @@ pub struct Config {
     /// `klamm.synced.offset.checkpoint.interval.ms`: how long after a sync it may stand nowhere that a log is synced so far. 0: until
     /// the next round of all checkpoints.
     pub synced_checkpoint_interval_ms: i64,
+    /// `klamm.scrub.interval.ms`: the pause between two background scans for corrupt segments. 0 disables them.
+    pub scrub_interval_ms: i64,
+    /// `klamm.scrub.bytes.per.second`: the most that such a scan reads, from all log directories together.
+    pub scrub_bytes_per_second: u64,
     /// `log.cleaner.enable`.
     pub cleaner_enable: bool,
     /// `log.cleaner.backoff.ms`: how long nothing is compacted after there was nothing to compact.
@@ -515,6 +519,8 @@ impl Default for Config {
             retention_check_interval_ms: 300_000,
             checkpoint_interval_ms: 60_000,
             synced_checkpoint_interval_ms: 500,
+            scrub_interval_ms: 86_400_000,
+            scrub_bytes_per_second: 8 << 20,
             cleaner_enable: true,
             cleaner_backoff_ms: 15_000,
             cleaner_dedupe_buffer_bytes: 128 << 20,

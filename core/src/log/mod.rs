@@ -51,6 +51,7 @@ mod recovery;
 #[cfg(test)]
 mod restart_tests;
 mod retention;
+mod scrub;
 mod segment;
 mod snapshot;
 mod sync;
@@ -86,6 +87,7 @@ pub(crate) use copy::LogCopy;
 pub(crate) use lookup::Lookup;
 pub(crate) use producers::{ProducerStates, Verdict};
 pub(crate) use read::Read;
+pub(crate) use scrub::{ScrubFault, ScrubStep};
 pub(crate) use tail::{Kept, TailMemory};
 pub(crate) use transactions::Marker;
 
@@ -258,6 +260,8 @@ pub(crate) struct Log {
     compaction: Option<Box<compaction::Pass>>,
     /// Somebody copies the files, and since that one has begun they have only grown.
     is_copied: bool,
+    /// Where the scrubber is. Dropped when files that it reads are truncated or replaced.
+    scrub: Option<Box<scrub::Cursor>>,
 }
 
 impl Log {
@@ -292,6 +296,7 @@ impl Log {
             is_uncompactable: false,
             compaction: None,
             is_copied: false,
+            scrub: None,
         }
     }
 
@@ -349,11 +354,6 @@ impl Log {
         self.durability.synced_end()
     }
 
-    /// Everything below has left this node's memory for the page cache. Exclusive.
-    pub(crate) fn written_end(&self) -> Offset {
-        self.durability.written_end()
-    }
-
     /// What this node counts as held, by the topic's flush policy. Exclusive.
     pub(crate) fn stable_end(&self, config: &Config) -> Offset {
         if config.has_flaw(Flaw::AckBeforeFsync) {
@@ -361,7 +361,7 @@ impl Log {
         }
         match self.config.flush_policy {
             FlushPolicy::Synced => self.durability.synced_end(),
-            FlushPolicy::Written => self.durability.written_end(),
+            FlushPolicy::Written => self.paced_written_end(),
         }
     }
 

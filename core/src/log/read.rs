@@ -556,7 +556,7 @@ impl Log {
     }
 
     /// No batch of the segment that begins at `base` reaches this offset.
-    fn end_of_segment(&self, base: Offset) -> Offset {
+    pub(super) fn end_of_segment(&self, base: Offset) -> Offset {
         let behind = self.segments.partition_point(|segment| segment.base <= base);
         self.segments.get(behind).map_or(self.log_end_offset, |next| next.base)
     }
@@ -573,18 +573,18 @@ enum Verified {
 }
 
 /// What the offsets of batches in a segment can be. They lie outside the CRC.
-struct Bounds {
+pub(super) struct Bounds {
     /// The segment, from its first offset to the first one of the next.
-    segment: Range<Offset>,
+    pub(super) segment: Range<Offset>,
     /// Where the first batch begins; `None` if that is not known.
-    least: Option<Offset>,
+    pub(super) least: Option<Offset>,
     /// Batches that begin behind it follow each other without a gap.
-    gaps_end: Offset,
+    pub(super) gaps_end: Offset,
 }
 
 impl Bounds {
     /// Whether a batch can come next, behind one that ended at `next`.
-    fn hold(&self, header: &BatchHeader, next: Option<Offset>) -> bool {
+    pub(super) fn hold(&self, header: &BatchHeader, next: Option<Offset>) -> bool {
         let follows = |next: Offset| {
             header.base_offset == next || (header.base_offset > next && header.base_offset <= self.gaps_end)
         };

@@ -152,6 +152,8 @@ pub(super) struct Loader {
     /// Segments that have lost their `.log`, or all that was in it, while other files of theirs are there.
     orphans: SortedSet<Offset>,
     aside: quarantine::Progress,
+    /// How many `*.damaged` files this load creates.
+    damaged_files: usize,
 }
 
 /// What recovery took off the end.
@@ -191,6 +193,7 @@ impl Loader {
             deleted: SortedSet::new(),
             orphans: SortedSet::new(),
             aside: quarantine::Progress::default(),
+            damaged_files: 0,
         }
     }
 

@@ -12,6 +12,11 @@ use crate::log::segment::Suffix;
 use crate::log::{Log, LogEvent, Phase};
 use crate::types::Offset;
 
+/// The most closed segments in one sync. It occupies a disk thread, and a file descriptor for each of their files.
+const SEGMENTS_PER_SYNC: usize = 8;
+/// With more closed segments than this waiting for a sync, later records are not acknowledged until the syncs catch up.
+const UNSYNCED_SEGMENTS_MAX: usize = 16;
+
 /// How far the disk has come.
 ///
 /// Writes are answered in the order they were emitted, so each answer belongs to the oldest that is open.
@@ -103,6 +108,11 @@ impl Durability {
         self.closed.contains(&base) || self.syncing_closed.contains(&base)
     }
 
+    /// Base offset of the first closed segment beyond [`UNSYNCED_SEGMENTS_MAX`] that waits for a sync.
+    fn first_excess_segment(&self) -> Option<Offset> {
+        self.closed.get(UNSYNCED_SEGMENTS_MAX - self.syncing_closed.len()).copied()
+    }
+
     /// Takes the names whose durability the caller now sees to.
     pub(super) fn take_names(&mut self) -> bool {
         core::mem::take(&mut self.names)
@@ -191,7 +201,19 @@ impl Log {
         if moved { vec![LogEvent::StableEnd] } else { Vec::new() }
     }
 
+    /// The end of what is acknowledged without a sync: what is written, unless segments are closed faster than they are synced. That
+    /// slows the producer down and bounds the work of a shutdown. Exclusive; never decreases while the log is open.
+    pub(crate) fn paced_written_end(&self) -> Offset {
+        let written_end = self.durability.written_end();
+        match self.durability.first_excess_segment().filter(|_| self.is_open()) {
+            // Its records may have been acknowledged while it was the active segment.
+            Some(base) => written_end.min(self.end_of_segment(base)),
+            None => written_end,
+        }
+    }
+
     fn on_synced(&mut self, cx: &mut Cx<'_>) -> Vec<LogEvent> {
+        let was_paced = self.durability.first_excess_segment().is_some();
         self.durability.on_synced();
         self.maybe_truncate(cx);
         if self.is_open() {
@@ -199,7 +221,7 @@ impl Log {
             self.maybe_sync(cx);
             self.remove_old_segments(cx);
         }
-        self.stable_if(self.config.flush_policy == FlushPolicy::Synced)
+        self.stable_if(was_paced || self.config.flush_policy == FlushPolicy::Synced)
     }
 
     /// Emits a sync if something waits for one and none is under way.
@@ -211,11 +233,12 @@ impl Log {
             return;
         }
         let active = self.active_segment().base;
-        let end = match self.config.flush_policy {
+        let first_left = self.durability.closed.get(SEGMENTS_PER_SYNC).copied();
+        let end = first_left.unwrap_or(match self.config.flush_policy {
             FlushPolicy::Synced => self.log_end_offset,
             FlushPolicy::Written if self.durability.closed.is_empty() => return,
             FlushPolicy::Written => active,
-        };
+        });
         assert!(
             end <= self.log_end_offset,
             "{}: a sync must not promise what is not there",
@@ -225,7 +248,8 @@ impl Log {
             return;
         }
         let mut steps = Vec::new();
-        let closed = core::mem::take(&mut self.durability.closed);
+        let count = self.durability.closed.len().min(SEGMENTS_PER_SYNC);
+        let closed: Vec<Offset> = self.durability.closed.drain(..count).collect();
         for &base in &closed {
             let next = self.segments.partition_point(|segment| segment.base <= base);
             let next_base =
@@ -247,5 +271,46 @@ impl Log {
         self.durability.syncing = Some(end);
         self.durability.syncing_closed = closed;
         self.emit(cx, LogOp::Sync { end }, steps);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::testing::{Harness, Spec};
+
+    /// Goal: a producer that starts a segment with every batch gets only a bounded distance ahead of the syncs, and no sync covers
+    /// more than a few segments. Method: the disk completes all writes, and then one sync at a time.
+    #[test]
+    fn segments_that_wait_for_a_sync_slow_the_producer_down() {
+        for flush_policy in [FlushPolicy::Written, FlushPolicy::Synced] {
+            let mut h = Harness::new();
+            (h.topic.flush_policy, h.topic.segment_ms) = (flush_policy, 1_000);
+            let mut log = h.create();
+            let mut acknowledged = 0;
+            for batch in 0..100 {
+                h.append(&mut log, Spec::new(1).timestamps(&[batch * 2_000]));
+                while let Some(write) = h.pending.iter().position(|op| !op.is_sync()) {
+                    let write = h.pending.remove(write).expect("it was just found");
+                    h.pending.push_front(write);
+                    h.step(&mut log);
+                }
+                assert!(log.paced_written_end() >= acknowledged, "an acknowledgement is never taken back");
+                acknowledged = log.paced_written_end();
+            }
+            assert_eq!((log.segments.len(), acknowledged), (100, 17));
+            while let Some(sync) = h.pending.front() {
+                assert!(sync.steps.len() <= 4 * SEGMENTS_PER_SYNC + 2, "{} files", sync.steps.len());
+                let events = h.step(&mut log);
+                assert!(log.paced_written_end() == acknowledged || events.contains(&LogEvent::StableEnd));
+                acknowledged = log.paced_written_end();
+                assert!(acknowledged - log.recovery_point() <= 17);
+            }
+            assert_eq!(log.stable_end(&h.config), 100);
+            let synced_end = log.recovery_point();
+            h.crash();
+            h.disk.lose_power(|_| 0);
+            assert!(h.open(crate::log::Opening::default()).log_end_offset() >= synced_end.max(99));
+        }
     }
 }

@@ -110,6 +110,7 @@ impl Log {
         self.reader = Default::default();
         self.cancel_compaction();
         self.is_copied = false;
+        self.scrub = None;
         self.first_dirty_offset = self.first_dirty_offset.min(self.durability.synced_end());
         if !resets {
             // From there on all is fetched from one who has it.

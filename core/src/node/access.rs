@@ -103,6 +103,11 @@ impl Access {
         self.is_loaded = true;
     }
 
+    /// Whether the image has caught up with the committed metadata since this node started.
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.is_loaded
+    }
+
     fn decide(
         &mut self,
         config: &Config,

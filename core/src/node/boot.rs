@@ -335,6 +335,7 @@ impl Node {
         fx.push(Effect::Observe(Event::Starting { clean }));
         self.arm_retention(now);
         self.arm_compaction(now);
+        self.arm_first_scrub(now);
         self.arm_idle_check(now);
         self.arm_producer_expiry(now);
         self.arm_isr_check(now);

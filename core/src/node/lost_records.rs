@@ -47,12 +47,17 @@ impl Node {
         fx.push(Effect::Observe(Event::SyncedRecordsLost { partition, log_end_offset, synced_end }));
     }
 
-    /// Synced records of a log in use are not what was written: at `offset`, or before it.
-    pub(crate) fn on_damaged(&mut self, fx: &mut Effects, id: TopicIdPartition, offset: Offset) {
+    /// Whether a corrupt replica can be repaired now, by copying from another in-sync replica.
+    pub(crate) fn is_repairable(&self, id: TopicIdPartition) -> bool {
         let me = self.env.config.node_id;
         let state = self.env.image.partition(id);
         let has_others = state.is_some_and(|state| state.isr.iter().any(|other| *other != me));
-        if id == METADATA_PARTITION || self.phase != Phase::Serving || !has_others {
+        id != METADATA_PARTITION && self.phase == Phase::Serving && has_others
+    }
+
+    /// Synced records of a log in use are not what was written: at `offset`, or before it.
+    pub(crate) fn on_damaged(&mut self, fx: &mut Effects, id: TopicIdPartition, offset: Offset) {
+        if !self.is_repairable(id) {
             return;
         }
         if self.assignments.is_damaged(id) || self.env.config.has_flaw(Flaw::DamagedReplicaStaysEligible) {

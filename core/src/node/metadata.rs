@@ -246,6 +246,7 @@ impl Node {
         };
         let removed = removed.map(|topic| topic.name.clone());
         self.metadata.timeline.note(&self.env.config, &self.env.image, (at_ms, offset), record);
+        self.state_changes.count(&self.env.image, record);
         Arc::make_mut(&mut self.env.image).apply(offset, record);
         self.on_rules_changed(fx, record);
         self.on_metadata_record(now, fx, record, removed);

@@ -34,8 +34,10 @@ mod quorum;
 mod quotas;
 mod readiness;
 mod replication;
+mod scrub;
 mod settle;
 pub(crate) mod shares;
+mod state_changes;
 mod stop;
 mod stop_check;
 mod store_changes;
@@ -89,6 +91,7 @@ use lifecycle::Lifecycle;
 use metadata::Metadata;
 pub(crate) use peers::{Lost, PeerCall};
 use shares::Shares;
+pub use state_changes::{StateChange, StateChangeCount, StateChanges};
 pub(crate) use transactions::{Question, Verifier, Waiter};
 
 /// What every component may see or use besides itself.
@@ -158,6 +161,10 @@ pub struct Node {
     pub(crate) assignments: assignments::Assignments,
     /// Replicas on their way from one directory to another.
     pub(crate) moves: moves::Moves,
+    /// The background verification of the logs.
+    scrubber: scrub::Scrubber,
+    /// Changes of brokers, leaders and ISRs, counted for the log.
+    state_changes: Aside<StateChanges>,
     /// Partitions that are being deleted.
     pub(crate) deleting: SortedMap<TopicIdPartition, Partition>,
     /// New partitions whose directory name still belongs to one that is being deleted.
@@ -251,6 +258,8 @@ impl Node {
             offline: directories::Offline::default(),
             assignments: assignments::Assignments::default(),
             moves: moves::Moves::default(),
+            scrubber: scrub::Scrubber::default(),
+            state_changes: Aside::default(),
             deleting: SortedMap::new(),
             unnamed: Vec::new(),
             opening_queue: opening_queue::OpeningQueue::default(),
@@ -351,8 +360,8 @@ impl Node {
     }
 
     fn on_disk(&mut self, now: Now, fx: &mut Effects, op: DiskOp, result: Result<DiskDone, DiskError>) {
-        // Nobody waits any more for a directory that has failed: what lay there is not here.
-        if !self.directories[usize::from(op.dir())].is_online() {
+        // Nobody waits any more for a directory that has failed: what lay there is not here. The scrubber continues elsewhere.
+        if !self.directories[usize::from(op.dir())].is_online() && !matches!(op.owner, Owner::Scrub(_)) {
             return;
         }
         match op.owner {
@@ -361,6 +370,7 @@ impl Node {
             Owner::Log(id, _) => self.on_log(now, fx, id, op, result),
             Owner::Quorum(_) => self.on_quorum_disk(now, fx, op, result),
             Owner::Move(id, _) => self.on_move_disk(now, fx, id, op, result),
+            Owner::Scrub(id) => self.on_scrub_read(now, fx, id, result),
         }
     }
 

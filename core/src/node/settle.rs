@@ -173,6 +173,7 @@ impl Node {
             Timer::SyncedOffsets(dir) => self.write_synced_offsets(now, fx, dir),
             Timer::Retention => self.apply_retention(now, fx),
             Timer::Compaction => self.compact_next(now, fx),
+            Timer::Scrub => self.continue_scrub(now, fx),
             Timer::DeleteFiles(id) => {
                 let partition = self.partitions.get_mut(&id).or_else(|| self.deleting.get_mut(&id));
                 if let Some(partition) = partition {

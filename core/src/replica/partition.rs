@@ -553,7 +553,7 @@ impl Partition {
             return Some(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         }
         if acks == 0 {
-            return (self.log.written_end() >= required).then_some(Ok(()));
+            return (self.log.paced_written_end() >= required).then_some(Ok(()));
         }
         if acks != -1 {
             return (self.log.stable_end(config) >= required).then_some(Ok(()));
@@ -607,7 +607,7 @@ impl Partition {
         }
         take_up_to(&mut self.committed_waiters, self.high_watermark, &mut ready);
         take_up_to(&mut self.held_waiters, self.log.stable_end(config), &mut ready);
-        take_up_to(&mut self.written_waiters, self.log.written_end(), &mut ready);
+        take_up_to(&mut self.written_waiters, self.log.paced_written_end(), &mut ready);
         ready
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use klamm_core::disk::{DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Path, StepDone};
+use klamm_core::disk::{DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Owner, Path, StepDone};
 
 use super::open_files::OpenFiles;
 use crate::platform::{FileIo, Files, Lock, Platform};
@@ -49,31 +49,52 @@ impl<P: Platform> Executor<P> {
 
     /// Executes the steps in order until one fails.
     pub(super) fn perform(&self, op: &DiskOp) -> Result<DiskDone, DiskError> {
-        in_order(op, |_, step| self.perform_step(step))
+        in_order(op, |_, step| match (&op.owner, step) {
+            (Owner::Scrub(_), DiskStep::Read { path, position, length }) => {
+                let read = || self.files.read_uncached(&self.resolve(path), *position, *length);
+                self.patiently(read).map(StepDone::Read)
+            }
+            _ => self.perform_step(step),
+        })
     }
 
     /// Finds what a sync is about, before later operations can give it another name.
-    pub(super) fn prepare_sync(&self, op: &DiskOp) -> SyncTargets<P> {
+    ///
+    /// Returns `None` if there are not enough descriptors for its files. Then it has to be performed like any other operation, one
+    /// file at a time, and holds its lane meanwhile. Never waits: the logic thread calls it.
+    pub(super) fn prepare_sync(&self, op: &DiskOp) -> Option<SyncTargets<P>> {
         assert!(op.is_sync(), "only syncs overlap with what follows");
+        if !self.lock().reserve(synced_files(op)) {
+            return None;
+        }
         let target = |step: &DiskStep| match step {
-            DiskStep::Sync { path } => self.patiently(|| self.file(path, false)).map(SyncTarget::File),
-            DiskStep::SyncDir { path } => Ok(SyncTarget::Directory(self.resolve(path))),
+            DiskStep::Sync { path } => match self.file(path, false) {
+                Err(error) if lacks_descriptors(&error) => None,
+                file => Some(file.map(SyncTarget::File)),
+            },
+            DiskStep::SyncDir { path } => Some(Ok(SyncTarget::Directory(self.resolve(path)))),
             other => unreachable!("{other:?} is no sync"),
         };
-        op.steps.iter().map(target).collect()
+        let targets: Option<SyncTargets<P>> = op.steps.iter().map(target).collect();
+        if targets.is_none() {
+            self.lock().release(synced_files(op));
+        }
+        targets
     }
 
     /// The sync itself. A failure is reported, never tried again: the pages may be gone.
     pub(super) fn perform_sync(&self, op: &DiskOp, targets: SyncTargets<P>) -> Result<DiskDone, DiskError> {
         assert_eq!(op.steps.len(), targets.len(), "one target for each step");
         let mut targets = targets.into_iter();
-        in_order(op, |_, _| {
+        let answer = in_order(op, move |_, _| {
             match targets.next().expect("one target for each step")? {
                 SyncTarget::File(file) => file.sync()?,
                 SyncTarget::Directory(directory) => self.patiently(|| self.files.sync_dir(&directory))?,
             }
             Ok(StepDone::Done)
-        })
+        });
+        self.lock().release(synced_files(op));
+        answer
     }
 
     fn perform_step(&self, step: &DiskStep) -> io::Result<StepDone> {
@@ -196,6 +217,11 @@ impl<P: Platform> Executor<P> {
 /// How often, and how long apart, a descriptor is asked for: 10 s.
 const TRIES: u32 = 1000;
 const PAUSE: Duration = Duration::from_millis(10);
+
+/// How many files a sync holds open. Directories are opened only while they are synced.
+fn synced_files(op: &DiskOp) -> usize {
+    op.steps.iter().filter(|step| matches!(step, DiskStep::Sync { .. })).count()
+}
 
 fn lacks_descriptors(error: &io::Error) -> bool {
     let code = error.raw_os_error();

@@ -148,10 +148,12 @@ impl<P: Platform> Disk<P> {
             if op.is_sync() {
                 // Nor does a sync hold its lane once it is known what it is about.
                 drop(queue);
-                let targets = self.shared.executor.prepare_sync(&op);
-                self.shared.lock().push(Work::Sync(op, targets));
-                self.shared.ready.notify_one();
-                return Submitted::Later;
+                if let Some(targets) = self.shared.executor.prepare_sync(&op) {
+                    self.shared.lock().push(Work::Sync(op, targets));
+                    self.shared.ready.notify_one();
+                    return Submitted::Later;
+                }
+                queue = self.shared.lock();
             }
         }
         self.shared.memory.begin_write(written_bytes(&op));
@@ -285,9 +287,18 @@ impl<P: Platform> Disk<P> {
 
     fn perform(&self, op: DiskOp) -> Input {
         let answer = if op.is_sync() {
-            let targets = self.shared.executor.prepare_sync(&op);
-            self.release(&op.owner.lane());
-            self.shared.executor.perform_sync(&op, targets)
+            let (since, lane) = (Instant::now(), op.owner.lane());
+            let answer = if let Some(targets) = self.shared.executor.prepare_sync(&op) {
+                self.release(&lane);
+                self.shared.executor.perform_sync(&op, targets)
+            } else {
+                // Its files are opened one at a time, by name, so nothing may rename them meanwhile.
+                let answer = self.shared.executor.perform(&op);
+                self.release(&lane);
+                answer
+            };
+            self.shared.meters.synced(since.elapsed());
+            answer
         } else {
             let answer = self.shared.executor.perform(&op);
             self.write_back();

@@ -7,9 +7,12 @@ use std::sync::Arc;
 use klamm_core::disk::Path;
 
 /// Open files by path. Whoever uses one holds it; closing here only forgets it.
+///
+/// Files that wait for a sync stay open when they are forgotten here, so they are reserved and count against the limit.
 #[derive(Debug)]
 pub(super) struct OpenFiles<F> {
     limit: usize,
+    reserved: usize,
     files: BTreeMap<Path, (Arc<F>, u64)>,
     by_use: BTreeMap<u64, Path>,
     uses: u64,
@@ -18,7 +21,7 @@ pub(super) struct OpenFiles<F> {
 impl<F> OpenFiles<F> {
     pub(super) fn new(limit: usize) -> Self {
         assert!(limit > 0, "a file is open while it is used");
-        Self { limit, files: BTreeMap::new(), by_use: BTreeMap::new(), uses: 0 }
+        Self { limit, reserved: 0, files: BTreeMap::new(), by_use: BTreeMap::new(), uses: 0 }
     }
 
     /// A file that is open.
@@ -37,10 +40,7 @@ impl<F> OpenFiles<F> {
     /// Keeps a file open that was opened just now.
     pub(super) fn insert(&mut self, path: &Path, file: F) -> Arc<F> {
         self.forget(path);
-        if self.files.len() == self.limit {
-            let (_, oldest) = self.by_use.pop_first().expect("the limit is above zero");
-            self.files.remove(&oldest).expect("both tables hold the same files");
-        }
+        self.shrink_to((self.limit - self.reserved).saturating_sub(1));
         let file = Arc::new(file);
         self.uses += 1;
         self.files.insert(path.clone(), (file.clone(), self.uses));
@@ -51,12 +51,31 @@ impl<F> OpenFiles<F> {
 
     /// Closes the half that was not used for longest; whether there was any.
     pub(super) fn close_half(&mut self) -> bool {
-        let count = self.files.len().div_ceil(2);
-        for _ in 0..count {
+        let count = self.files.len();
+        self.shrink_to(count / 2);
+        count > 0
+    }
+
+    /// Reserves descriptors for files that wait for a sync. Returns `false` if they would take more than half of the limit.
+    pub(super) fn reserve(&mut self, count: usize) -> bool {
+        if self.reserved + count > self.limit.div_ceil(2) {
+            return false;
+        }
+        self.reserved += count;
+        self.shrink_to(self.limit - self.reserved);
+        true
+    }
+
+    /// Gives reserved descriptors back.
+    pub(super) fn release(&mut self, count: usize) {
+        self.reserved -= count;
+    }
+
+    fn shrink_to(&mut self, count: usize) {
+        while self.files.len() > count {
             let (_, oldest) = self.by_use.pop_first().expect("both tables hold the same files");
             self.files.remove(&oldest).expect("both tables hold the same files");
         }
-        count > 0
     }
 
     /// Closes a file whose name is changed or removed.

@@ -262,3 +262,69 @@ fn threads_share_the_lanes_and_answers_keep_their_order() {
         assert_eq!(rig.content(&format!("{lane:?}")), expected.as_bytes());
     }
 }
+
+/// Goal: files that wait for a sync count against the bound on open files, and every sync is still performed. Method: 100 logs each
+/// submit a sync of one to twelve files before any disk thread runs; the open files are counted in `/proc`.
+#[cfg(target_os = "linux")]
+#[test]
+fn files_that_wait_for_a_sync_count_against_the_bound() {
+    const OPEN_FILES: usize = 16;
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let root = directory.path().canonicalize().expect("it exists");
+    let limits = Limits { open_files: OPEN_FILES, ..Limits::default() };
+    let disk: Disk<TokioPlatform> = Disk::new(StdFiles, vec![root.clone()], &limits);
+    let open_files = || {
+        let descriptors = std::fs::read_dir("/proc/self/fd").expect("Linux has it").flatten();
+        descriptors
+            .filter(|it| std::fs::read_link(it.path()).is_ok_and(|file| file.starts_with(&root)))
+            .count()
+    };
+    for partition in 0..100 {
+        let id = klamm_core::types::TopicIdPartition { partition, ..METADATA_PARTITION };
+        let names: Vec<String> = (0..=partition % 12).map(|file| format!("{partition}-{file}")).collect();
+        let steps = names.iter().map(|name| write(name, 0, &["x"])).collect();
+        let written = disk.submit(DiskOp { owner: Owner::Log(id, LogOp::Append { end: 1 }), steps });
+        assert!(matches!(written, Submitted::Done(_, Ok(_))), "other logs are not held up");
+        let steps = names.iter().map(|name| DiskStep::Sync { path: path(name) }).collect();
+        disk.submit(DiskOp { owner: Owner::Log(id, LogOp::Sync { end: 1 }), steps });
+        assert!(open_files() <= OPEN_FILES, "{} files are open", open_files());
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+    runtime.block_on(async {
+        let (sender, mut inputs) = mpsc::channel(1);
+        let collect = async {
+            for _ in 0..100 {
+                let Some(Arrival::Input(Input::Disk(op, answer))) = inputs.recv().await else {
+                    panic!("an answer")
+                };
+                assert_eq!(answer.map(|done| done.len()), Ok(op.steps.len()));
+                assert!(open_files() <= OPEN_FILES, "{} files are open", open_files());
+            }
+            disk.close();
+        };
+        tokio::join!(disk.clone().work(sender), collect);
+    });
+}
+
+/// Goal: the scrubber reads the same bytes as any other reader, at any alignment, and keeps no file open.
+#[test]
+fn a_scrub_reads_past_the_caches() {
+    let rig = Rig::new();
+    let content: Vec<u8> = (0..=250).cycle().take(20_000).collect();
+    std::fs::write(rig.directory.path().join("f"), &content).expect("there is space");
+    let scrub = |step| {
+        rig.disk
+            .shared
+            .executor
+            .perform(&DiskOp { owner: Owner::Scrub(METADATA_PARTITION), steps: vec![step] })
+    };
+    for (position, length) in
+        [(0, 4096), (1, 1), (4095, 4098), (8192, 50_000), (19_999, 5), (20_000, 5), (70_000, 5)]
+    {
+        let expected: Vec<u8> = content.iter().copied().skip(position).take(length).collect();
+        let done = scrub(read("f", position as u64, length as u64));
+        assert_eq!(done, Ok(vec![StepDone::Read(expected.into())]), "{position} {length}");
+    }
+    assert!(rig.disk.shared.executor.find(&path("f")).is_none());
+    assert_eq!(scrub(read("missing", 0, 1)), Err(DiskError { step: 0, kind: DiskErrorKind::NotFound }));
+}

@@ -69,6 +69,8 @@ counted! {
     AccessDenied = "access_denied",
     RequestFailed = "request_failed",
     MetadataSnapshot = "metadata_snapshot",
+    CorruptSegment = "corrupt_segment",
+    ScrubCompleted = "scrub_completed",
 }
 
 impl Meters {

@@ -20,6 +20,11 @@ pub trait Files: Clone + Send + Sync + 'static {
 
     /// Opens a file to read and write, creating it if wanted.
     fn open(&self, path: &Path, create: bool) -> io::Result<Self::File>;
+    /// Reads like [`FileIo::read_at`], from the device where the system allows it, so that the page cache neither hides corruption
+    /// nor loses pages to data that is read only once.
+    fn read_uncached(&self, path: &Path, position: u64, length: u64) -> io::Result<Bytes> {
+        self.open(path, false)?.read_at(position, length)
+    }
     /// Direct entries, sorted by name.
     fn list(&self, directory: &Path) -> io::Result<Vec<DirEntry>>;
     /// Creates a directory and those above it; fine if it exists.
@@ -119,6 +124,17 @@ impl Files for StdFiles {
             .truncate(false)
             .open(path)
             .map(|file| StdFile { file: Arc::new(file), unsynced: Mutex::default() })
+    }
+
+    #[cfg(target_os = "linux")]
+    fn read_uncached(&self, path: &Path, position: u64, length: u64) -> io::Result<Bytes> {
+        match read_direct(path, position, length) {
+            // The file system does not support direct I/O, or needs another alignment.
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+                self.open(path, false)?.read_at(position, length)
+            }
+            result => result,
+        }
     }
 
     fn list(&self, directory: &Path) -> io::Result<Vec<DirEntry>> {
@@ -261,6 +277,33 @@ impl StdFile {
     fn unsynced(&self) -> MutexGuard<'_, Unsynced> {
         self.unsynced.lock().expect("nobody panics with it")
     }
+}
+
+/// Reads with `O_DIRECT`, which needs the position, the length and the buffer aligned to the device's blocks.
+#[cfg(target_os = "linux")]
+fn read_direct(path: &Path, position: u64, length: u64) -> io::Result<Bytes> {
+    use rustix::fs::{Mode, OFlags};
+
+    const BLOCK: usize = 4096;
+    let file =
+        File::from(rustix::fs::open(path, OFlags::RDONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?);
+    let length = file.metadata()?.len().saturating_sub(position).min(length);
+    let length = usize::try_from(length).map_err(|_| io::ErrorKind::FileTooLarge)?;
+    let lead = usize::try_from(position % BLOCK as u64).expect("less than a block");
+    let span = (lead + length).next_multiple_of(BLOCK);
+    let mut buffer = vec![0; span + BLOCK];
+    let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK;
+    let mut filled = 0;
+    while filled < lead + length {
+        match file.read_at(&mut buffer[start + filled..start + span], position - lead as u64 + filled as u64)
+        {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Bytes::from(buffer).slice(start + lead..start + filled.clamp(lead, lead + length)))
 }
 
 /// POSIX lets a system refuse more at once; Linux takes 1024.

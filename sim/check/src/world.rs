@@ -390,6 +390,7 @@ impl World {
             request_timeout_ms: NEVER_MS,
             quorum_request_timeout_ms: NEVER_MS,
             cleaner_enable: false,
+            scrub_interval_ms: 0,
             transaction_timeout_check_interval_ms: Self::TIMEOUT_CHECK_MS,
             transactional_id_check_interval_ms: NEVER_MS,
             flaw,

@@ -20,6 +20,7 @@ pub(crate) mod pipelines;
 pub mod reads;
 pub mod replies;
 pub mod retention;
+pub(crate) mod scrubs;
 pub(crate) mod share_state;
 pub mod shares;
 pub mod transactions;

@@ -120,6 +120,14 @@ observations! {
     TornTail = "torn-tail" { partition: text, segment: number, bytes: number, log_end_offset: number },
     /// A log lacks records that its disk had synced.
     SyncedRecordsLost = "synced-records-lost" { partition: text, log_end_offset: number, synced_end: number },
+    /// Recovery has kept what it removed from a log in files of their own.
+    DamagedFilesKept = "damaged-files-kept" { partition: text, files: number },
+    /// The scrubber has found a corrupt batch.
+    CorruptSegment = "corrupt-segment" { partition: text, segment: number, offset: number, is_repairable: flag },
+    /// The scrubber has verified a log.
+    LogScrubbed = "log-scrubbed" { partition: text, log_start_offset: number, end: number },
+    /// The scrubber has completed a pass over all logs of its node.
+    ScrubCompleted = "scrub-completed" { bytes: number, verified: number, corrupt: number, skipped: number },
     /// A log was cut back, because its leader has another history.
     LogTruncated = "log-truncated" { partition: text, from: number, to: number },
     /// A log was found that has no place here.

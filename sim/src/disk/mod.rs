@@ -116,6 +116,18 @@ impl Disk {
         self.tree.files_in(dir, log, ".log").map(file::File::bytes)
     }
 
+    /// The same with the base offset of each segment.
+    pub(crate) fn segments_by_base(&self, dir: DirIndex, log: &str) -> Vec<(i64, &[u8])> {
+        use klamm_core::disk::Path;
+
+        let entries = self.tree.list(&Path::new(dir, log)).unwrap_or_default();
+        let segment = |name: &str| {
+            let base = name.strip_suffix(".log")?.parse().ok()?;
+            Some((base, self.tree.content(&Path::new(dir, format!("{log}/{name}")))?))
+        };
+        entries.iter().filter_map(|entry| segment(&entry.name)).collect()
+    }
+
     /// How many operations wait or are under way.
     pub fn backlog(&self) -> usize {
         self.lanes.values().map(|lane| lane.waiting.len() + lane.under_way as usize).sum()

@@ -22,7 +22,10 @@ pub const CALM: &[(&str, Calm)] = &[
         config.synced_checkpoint_interval_ms = 0;
         config.retention_check_interval_ms = HOUR_MS;
     }),
-    ("cleaners", |config| config.cleaner_backoff_ms = HOUR_MS),
+    ("cleaners", |config| {
+        config.cleaner_backoff_ms = HOUR_MS;
+        config.scrub_interval_ms = 0;
+    }),
     ("looks", |config| {
         config.leader_imbalance_check_interval_ms = HOUR_MS;
         config.unclean_election_interval_ms = HOUR_MS;

@@ -77,6 +77,13 @@ pub(super) fn draw_compaction(random: &mut Stream, config: Config) -> Config {
     }
 }
 
+/// By `chance`, nodes scrub their logs every few seconds; else they never do.
+pub(super) fn draw_scrub(random: &mut Stream, config: &mut Config, chance: u32) {
+    let interval_ms = if random.chance(chance) { random.scaled(500, 10_000) } else { 0 };
+    config.scrub_interval_ms = i64::try_from(interval_ms).expect("small");
+    config.scrub_bytes_per_second = random.scaled(1 << 20, 1 << 25);
+}
+
 /// How groups of the consumer protocol are led.
 pub(super) fn draw_consumers(random: &mut Stream, config: Config) -> Config {
     let session_ms = random.scaled(200, 6_000);

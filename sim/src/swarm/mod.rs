@@ -226,6 +226,8 @@ impl Plan {
             _ => Focus::draw(&mut Stream::new(seed, "focus"), many),
         };
         let mix = focus.draw_mix(random);
+        let scrub_chance = if matches!(mix, Mix::Damage | Mix::OneCopy) { 600_000 } else { 100_000 };
+        config::draw_scrub(&mut Stream::new(seed, "scrub config"), &mut common, scrub_chance);
         let brokers_min = if mix == Mix::OneCopy { copies::COPIES } else { 1 };
         let small_batch_bytes = u64::from(common.topic.segment_bytes.unsigned_abs()) / 2;
         let mut configs = if many {

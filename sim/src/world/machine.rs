@@ -32,6 +32,8 @@ pub(crate) struct Process {
     /// How often the access rules that it knows have changed.
     pub(crate) rules_changed: u64,
     pub(crate) marks: Marks,
+    /// How often its disk had been damaged before the current pass of its scrubber began.
+    pub(crate) damage_before_scrub: u64,
     /// The epoch in which the controller knows this life as a broker.
     pub(crate) broker_epoch: Option<Offset>,
     /// Brokers that it has fenced as the active controller, and not let in since.
@@ -63,6 +65,7 @@ impl Process {
             tenants: Tenants::default(),
             rules_changed: 0,
             marks: Marks::default(),
+            damage_before_scrub: 0,
             broker_epoch: None,
             fenced: SortedSet::new(),
             fetched_by: SortedMap::new(),

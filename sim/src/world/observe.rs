@@ -9,7 +9,7 @@ use klamm_wire::Uuid;
 use klamm_wire::messages::{ProduceResponse, Request};
 
 use super::World;
-use crate::checkers::{Check, cleaning};
+use crate::checkers::{Check, cleaning, scrubs};
 use crate::coverage::Point;
 use crate::describe;
 use crate::film::Life;
@@ -45,6 +45,7 @@ impl World {
         if !self.ledger.damaged {
             self.watch_replica(index, event);
         }
+        scrubs::observe(self, index, event);
         if let Observation::LogDirFailed { dir, .. } = event {
             self.on_directory_failed(index, *dir);
         }
@@ -532,6 +533,8 @@ fn point_of(event: &Observation) -> Option<Point> {
         Observation::Starting { clean: false } => Point::UncleanStart,
         Observation::TornTail { .. } => Point::TornTail,
         Observation::SyncedRecordsLost { .. } => Point::SyncedRecordsLost,
+        Observation::LogScrubbed { .. } => Point::LogScrubbed,
+        Observation::CorruptSegment { .. } => Point::CorruptionScrubbed,
         Observation::LogTruncated { .. } => Point::LogTruncated,
         Observation::SegmentRolled { .. } => Point::SegmentRolled,
         Observation::LogStartMoved { cause: LogStartCause::RetentionTime, .. } => Point::RetentionTime,

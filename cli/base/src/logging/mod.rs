@@ -14,7 +14,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
 use klamm_core::config::{LogFormat, LogSettings};
-use klamm_core::loggers::{Level, ROOT_LOGGER};
+use klamm_core::loggers::{CLUSTER_LOGGER, Level, ROOT_LOGGER, initial_cluster_level};
 use klamm_net::loggers;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::{Interest, Subscriber};
@@ -49,6 +49,7 @@ fn sink() -> MutexGuard<'static, Sink> {
 /// Begins to write what the libraries report, as much as `-v` asks for.
 pub fn start(context: &Context) {
     loggers::set(ROOT_LOGGER, Some(level(context)));
+    loggers::set(CLUSTER_LOGGER, initial_cluster_level(level(context)));
     let lines = tracing_subscriber::fmt::layer()
         .fmt_fields(fields::TextFields)
         .event_format(Lines(Format::default().with_target(context.verbose >= 2)))

@@ -50,6 +50,7 @@ impl Log {
             return self.repair(cx);
         }
         let begins = self.active_segment().size;
+        self.loader().damaged_files += usize::from(position == begins);
         let next = position + bytes.len() as u64;
         self.loader().aside = Progress::Copied(next);
         let path = self.aside();
@@ -140,6 +141,16 @@ mod tests {
         h
     }
 
+    /// Checks that the log has announced exactly the `*.damaged` files that exist.
+    fn check_announced(h: &Harness) {
+        let announced = h.events.iter().map(|event| match event {
+            crate::event::Event::DamagedFilesKept { files, .. } => *files,
+            _ => 0,
+        });
+        let existing = h.disk.list().iter().filter(|name| name.ends_with(".damaged")).count();
+        assert_eq!(announced.sum::<usize>(), existing);
+    }
+
     fn synced_to(end: Offset) -> Opening {
         Opening { recovery_point: Some(end), synced_end: end, ..Opening::default() }
     }
@@ -159,6 +170,7 @@ mod tests {
             let mut log = h.open(Opening { recovery_point: Some(*base), ..synced_to(120) });
             let end = log.log_end_offset();
             assert!(end > *base && end < 120, "{end}");
+            check_announced(&h);
             assert_eq!(log.lost(), Some(Lost { log_end_offset: end, synced_end: 120 }));
             assert_eq!(read_all(&mut h, &mut log, 0), expected[..usize::try_from(end).expect("small")]);
             let aside = h.disk.content(&alloc::format!("{end:020}.damaged"));
@@ -198,6 +210,7 @@ mod tests {
             }
             let mut log = h.open(synced_to(120));
             assert_eq!(log.lost(), Some(Lost { log_end_offset: pair[1], synced_end: 120 }));
+            check_announced(&h);
             assert_eq!(read_all(&mut h, &mut log, 0), expected[..usize::try_from(pair[1]).expect("small")]);
         }
     }

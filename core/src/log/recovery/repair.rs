@@ -74,6 +74,9 @@ impl Log {
         }
         steps.extend(loader.rubbish.iter().map(|path| DiskStep::Remove { path: path.clone() }));
         self.place_log_start(cx, &mut loader, &mut steps);
+        let is_kept =
+            |step: &&DiskStep| matches!(step, DiskStep::Rename { to, .. } if to.name.ends_with(".damaged"));
+        self.loader().damaged_files += steps.iter().filter(is_kept).count();
         self.repair_snapshots(&loader, recovered, &mut steps);
         if recovered {
             steps.push(DiskStep::Sync { path: self.files.segment(self.active_segment().base, Suffix::Log) });
@@ -119,6 +122,9 @@ impl Log {
 
     pub(super) fn open_loaded(&mut self, cx: &mut Cx<'_>) -> Vec<LogEvent> {
         let was_truncated = self.loader().opening.truncate_to.is_some();
+        if let files @ 1.. = self.loader().damaged_files {
+            cx.observe(Event::DamagedFilesKept { partition: self.name.partition.clone(), files });
+        }
         self.open_now(cx, if was_truncated { LogEvent::Truncated } else { LogEvent::Opened })
     }
 
