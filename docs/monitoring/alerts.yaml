@@ -34,7 +34,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A disk of {{ $labels.instance }} has lost records that it had synced"
-          action: "The replica is copied from others by itself. Replace the disk; damaged files are kept as *.damaged."
+          action: "The replica is copied from others by itself. Replace the disk. The broker's log names the partitions."
+      - alert: KlammCorruptSegment
+        expr: increase(klamm_events_total{event="corrupt_segment"}[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The scrubber of {{ $labels.instance }} has found a corrupt segment"
+          action: "The broker's log names the file and says whether it is repaired automatically. Check the disk."
   - name: klamm-brokers
     rules:
       - alert: KlammDown
