@@ -339,7 +339,7 @@ mod tests {
     #[test]
     fn a_broker_shows_all_it_knows() {
         let given = [
-            ("listeners", "A://localhost:1"),
+            ("listeners", "PLAINTEXT://localhost:1"),
             ("num.io.threads", "3"),
             ("ssl.key.password", "hush"),
             ("log.preallocate", "true"),
@@ -348,7 +348,7 @@ mod tests {
         let cluster = overrides(&[("log.cleaner.threads", "2"), ("log.cleaner.backoff.ms", "7")]);
         let entries = describe_broker(&settings.config, &cluster, &Overrides::new());
         let told = |name| (entry(&entries, name).value.as_deref(), entry(&entries, name).source);
-        assert_eq!(told("listeners"), (Some("A://localhost:1"), Source::Static));
+        assert_eq!(told("listeners"), (Some("PLAINTEXT://localhost:1"), Source::Static));
         assert_eq!(told("num.io.threads"), (Some("3"), Source::Static));
         assert_eq!(told("num.network.threads"), (Some("3"), Source::Default));
         assert_eq!(told("process.roles"), (None, Source::Default));
