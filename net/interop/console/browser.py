@@ -9,7 +9,7 @@ import urllib.request
 
 #: Nothing of Chromium's own goes to the network.
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-         "--disable-component-update", "--disable-sync"]
+         "--disable-component-update", "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"]
 #: Seconds that one answer may take.
 ANSWER_SECONDS_MAX = 30
 
@@ -37,7 +37,8 @@ class Browser:
         options = {"binary": chromium, "args": flags}
         if size[0] < 500:
             options["mobileEmulation"] = {"deviceMetrics": {"width": size[0], "height": size[1], "pixelRatio": 1.0}}
-        wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
+        wanted = {"browserName": "chrome", "acceptInsecureCerts": True, "goog:chromeOptions": options,
+                  "goog:loggingPrefs": {"browser": "ALL"}}
         end = time.monotonic() + ANSWER_SECONDS_MAX
         while True:
             try:

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,8 +17,9 @@ sys.path.insert(0, HERE)
 
 # pylint: disable=wrong-import-position
 from browser import Browser
-from check import check, equal, main, true, until
+from check import Skip, check, equal, main, true, until
 from harness.broker import free_port
+from proxy import proxied
 
 PROGRAM = os.path.abspath(os.environ["KLAMM_INTEROP_PROGRAM"])
 CHROMIUM = os.environ["KLAMM_INTEROP_CHROMIUM"]
@@ -119,6 +121,45 @@ def topic_and_records():
         true(MARKUP in browser.text("table"), "the value is shown as it is")
         true("broken" not in browser.run("return document.title"), "nothing in a record acts")
         true(MARKUP in SERVED.klamm("consume", "orders", "--from-beginning", "--count", "1"), "others read the record, too")
+
+
+@check("send-again")
+def send_again():
+    """A record with bytes that a form cannot carry is sent again unchanged."""
+    SERVED.klamm("topic", "create", "binary", "--partitions", "1")
+    SERVED.klamm("produce", "binary", "-K", ":", "-H", "trace=1", text="\0\0\1:\0\0\0\0\1avro\n")
+    with window(SERVED) as browser:
+        browser.go(SERVED.address + "/records?topic=binary")
+        browser.click("a[href*='again=1']")
+        browser.click("form[action='/records/send']:has([name=source-offset]) button")
+        equal(notice(browser), "Sent a record to binary-0 at offset 1.", "the notice")
+    lines = SERVED.klamm("-o", "json", "consume", "binary", "--from-beginning", "--count", "2").splitlines()
+    first, second = ([json.loads(line)[part] for part in ("key", "value", "headers")] for line in lines)
+    equal(second, first, "key, value and headers of the copy")
+
+
+@check("behind-nginx", limit=120)
+def behind_nginx():
+    """With TLS at nginx, login and forms work whether nginx sends its own Host header or the visitor's."""
+    nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
+    if nginx is None:
+        raise Skip("nginx is not installed")
+    with proxied(PROGRAM, nginx, USER, PASSWORD) as addresses:
+        browser = Browser(DRIVER, CHROMIUM, free_port())
+        try:
+            for number, address in enumerate(addresses):
+                browser.go(address)
+                log_in(browser, PASSWORD)
+                until(lambda: browser.text("h1") == "Cluster", "the first page")
+                equal([cookie["secure"] for cookie in browser.window("GET", "/cookie")], [True], "the cookie is Secure")
+                browser.go(address + "/topics")
+                browser.type("form[action='/topics/create'] input[name=name]", f"t{number}")
+                browser.click("form[action='/topics/create'] button")
+                equal(notice(browser), f"Created topic t{number}.", "the notice")
+                browser.click(".menu form button")
+                until(lambda: browser.text("h1") == "Log in", "the login page")
+        finally:
+            browser.quit()
 
 
 @check("offsets")

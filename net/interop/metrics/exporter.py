@@ -21,7 +21,7 @@ def series(bootstrap):
     found = {"kafka_brokers": len(cluster.brokers)}
     for broker in cluster.brokers.values():
         found[f'kafka_broker_info{{id="{broker.id}",address="{broker.host}:{broker.port}"}}'] = 1
-    ends = {}
+    ends, starts = {}, {}
     for topic in cluster.topics.values():
         found[f'kafka_topic_partitions{{topic="{topic.topic}"}}'] = len(topic.partitions)
         for partition in topic.partitions.values():
@@ -37,21 +37,26 @@ def series(bootstrap):
         for place, answer in admin.list_offsets({place: spec for place in every}).items():
             offset = answer.result(SECONDS_MAX).offset
             found[f'kafka_topic_partition_{name}{{topic="{place.topic}",partition="{place.partition}"}}'] = offset
-            if name == "current_offset":
-                ends[place.topic, place.partition] = offset
+            (ends if name == "current_offset" else starts)[place.topic, place.partition] = offset
     groups = [group.group_id for group in admin.list_consumer_groups().result(SECONDS_MAX).valid]
     for group, answer in (admin.describe_consumer_groups(groups) if groups else {}).items():
         found[f'kafka_consumergroup_members{{consumergroup="{escaped(group)}"}}'] = len(answer.result(SECONDS_MAX).members)
     for group in groups:
         request = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])
         sums = {}
-        for place in request[group].result(SECONDS_MAX).topic_partitions:
-            lag = ends[place.topic, place.partition] - place.offset
-            labels = f'consumergroup="{escaped(group)}",topic="{place.topic}"'
-            found[f'kafka_consumergroup_current_offset{{{labels},partition="{place.partition}"}}'] = place.offset
-            found[f'kafka_consumergroup_lag{{{labels},partition="{place.partition}"}}'] = lag
+        committed = {(place.topic, place.partition): place.offset for place in request[group].result(SECONDS_MAX).topic_partitions}
+        topics = {topic for topic, _ in committed}
+        for (topic, partition), end in ends.items():
+            if topic not in topics:
+                continue
+            # Klamm counts a partition without a committed offset from its log start offset.
+            offset = committed.get((topic, partition), -1)
+            lag = end - (starts[topic, partition] if offset < 0 else offset)
+            labels = f'consumergroup="{escaped(group)}",topic="{topic}"'
+            found[f'kafka_consumergroup_current_offset{{{labels},partition="{partition}"}}'] = offset
+            found[f'kafka_consumergroup_lag{{{labels},partition="{partition}"}}'] = lag
             before = sums.get(labels, (0, 0))
-            sums[labels] = (before[0] + place.offset, before[1] + lag)
+            sums[labels] = (before[0] + offset, before[1] + lag)
         for labels, (offsets, lags) in sums.items():
             found[f"kafka_consumergroup_current_offset_sum{{{labels}}}"] = offsets
             found[f"kafka_consumergroup_lag_sum{{{labels}}}"] = lags
