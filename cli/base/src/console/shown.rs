@@ -62,12 +62,13 @@ pub(super) fn content(bytes: Option<&[u8]>) -> String {
     if bytes.is_empty() {
         return "<span class=\"quiet\">empty</span>".to_owned();
     }
-    let (class, text) = match std::str::from_utf8(bytes) {
-        Ok(text) => match laid_out(text) {
+    // Integers and Avro records are often valid UTF-8, but their zero bytes give them away.
+    let (class, text) = match std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) {
+        Some(text) => match laid_out(text) {
             Some(json) => ("json", json),
             None => ("text", text[..text.ceil_char_boundary(BYTES_SHOWN_MAX + 1)].to_owned()),
         },
-        Err(_) => ("bytes", hexadecimal(&bytes[..bytes.len().min(BYTES_SHOWN_MAX / 4)])),
+        None => ("bytes", hexadecimal(&bytes[..bytes.len().min(BYTES_SHOWN_MAX / 4)])),
     };
     let mut end = text.len().min(BYTES_SHOWN_MAX);
     while !text.is_char_boundary(end) {
@@ -122,6 +123,7 @@ mod tests {
         assert!(content(Some(br#"{"a":1}"#)).contains("{&quot;a&quot;:1}"));
         assert!(content(Some(b"{not json")).contains("class=\"text\" dir=\"ltr\">{not json<"));
         assert!(content(Some(&[0xff, b'A'])).contains("0000  ff 41"));
+        assert!(content(Some(&[0, 1])).contains("0000  00 01"));
     }
 
     /// Goal: a value of 50 MB costs a page no more than a small one.
