@@ -239,3 +239,69 @@ fn a_listener_without_client_authentication_needs_no_truststore() {
     files.issue("node", "node", None, |_| {});
     assert!(Broker::start(&files, "").serves("ssl.truststore.location=@node.crt"));
 }
+
+/// Goal: curves, hashes and key encryption that `ring` lacks work, and what stays unsupported is named. A right password is never
+/// blamed. Method: files from `openssl`.
+#[test]
+fn keys_and_signatures_of_openssl_work_or_are_named() {
+    const SCRIPT: &str = r"
+        request() { openssl req -newkey ec -pkeyopt ec_paramgen_curve:$2 -nodes -keyout $1.key -subj /CN=$1 ${@:3}; }
+        issue() { request $1 $2 | openssl x509 -req -CA $3.crt -CAkey $3.key -$4 -out $1.crt; cat $1.key $1.crt > $1.pem; }
+        request ca P-521 -x509 -out ca.crt
+        issue node P-256 ca sha512; issue large P-521 ca sha256; issue old P-256 ca sha1; issue koblitz secp256k1 ca sha256
+        issue forged P-256 node sha256
+        openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES -in node.key -passout pass:secret | cat - node.crt > 3des.pem
+        openssl pkcs8 -topk8 -v2 camellia-128-cbc -in node.key -passout pass:secret | cat - node.crt > camellia.pem
+        openssl pkcs12 -export -in node.pem -keypbe PBE-SHA1-3DES -macalg sha384 -passout pass:secret -out node.p12";
+    let files = Files::new();
+    let made = Command::new("bash").args(["-ec", SCRIPT]).current_dir(files.0.path()).output().expect("bash");
+    assert!(made.status.success(), "{}", stderr(&made));
+    for (store, more, expected) in [
+        ("node.pem", "", None),
+        ("large.pem", "ssl.enabled.protocols=TLSv1.2", None),
+        ("3des.pem", "ssl.key.password=secret", None),
+        ("node.p12", "ssl.keystore.password=secret", None),
+        ("3des.pem", "ssl.key.password=other", Some("ssl.key.password: does not open")),
+        ("camellia.pem", "ssl.key.password=secret", Some("unsupported variant of PBES2")),
+        ("old.pem", "", Some("signed with SHA-1")),
+        ("koblitz.pem", "", Some("unsupported curve secp256k1")),
+        ("forged.pem", "ssl.truststore.location=@node.crt", Some("not a CA")),
+    ] {
+        let error = files.check(&format!(
+            "ssl.endpoint.identification.algorithm=\nssl.keystore.location=@{store}\n{more}"
+        ));
+        let is_right =
+            expected.map_or(error.is_none(), |text| error.as_ref().is_some_and(|it| it.contains(text)));
+        assert!(is_right, "{store} {more}: {error:?}");
+    }
+}
+
+/// Goal: of several keys, a client sends the one whose CA the broker asks for, whatever their order.
+#[test]
+fn a_client_chooses_its_key_by_the_brokers_cas() {
+    use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKey, PrivateKeyChain};
+
+    let files = Files::new();
+    let (ca, other) = (files.authority("ca"), files.authority("other"));
+    files.issue("node", "node", Some(&ca), |_| {});
+    let keys = [("wanted", &ca), ("foreign", &other)]
+        .map(|(name, by)| (name, files.issue(name, name, Some(by), |_| {})));
+    let broker = Broker::start(&files, "ssl.truststore.location=@ca.crt\nssl.client.auth=required");
+    for aliases in [["a", "b"], ["b", "a"]] {
+        let mut store = KeyStore::new();
+        for (alias, (name, signer)) in aliases.into_iter().zip(&keys) {
+            let pem =
+                std::fs::read_to_string(files.0.path().join(format!("{name}.crt"))).expect("a certificate");
+            let certificate =
+                Certificate::from_der(&klamm_net::tls::certificates_in(&pem).expect("PEM")[0]).expect("DER");
+            let key = PrivateKey::from_der(signer.key().serialized_der()).expect("PKCS #8");
+            let chain = PrivateKeyChain::new(alias, key, [certificate]);
+            store.add_entry(alias, KeyStoreEntry::PrivateKeyChain(chain));
+        }
+        std::fs::write(files.0.path().join("two.p12"), store.writer("secret").write().expect("a store"))
+            .expect("a file");
+        assert!(broker.serves(
+            "ssl.truststore.location=@ca.crt\nssl.keystore.location=@two.p12\nssl.keystore.password=secret"
+        ));
+    }
+}
