@@ -98,7 +98,7 @@ fn searches_continue_and_exports_are_complete() {
     const COUNT: usize = 24_000;
     let broker = Broker::start(PLAINTEXT);
     let admin = broker.first_visit();
-    broker.klamm("topic create t --partitions 3", "");
+    broker.klamm("topic create t --partitions 40", "");
     let lines: String = (0..COUNT).map(|number| format!("{number}:record-{number:05}\n")).collect();
     broker.klamm("produce t -K : -z zstd --transactional-id x", &lines);
     for begin in ["newest", "oldest"] {

@@ -31,6 +31,8 @@ use crate::when::show_time;
 
 /// Records that are read, sorted and sent together.
 const PART_MAX: usize = 20_000;
+/// Partitions that each part after the first is selected from. A part reads ahead in all of them, and most of that is read again.
+const PARTITIONS_MAX: usize = 8;
 
 /// An export whose first part has been read, so that most errors can still become an error response.
 struct Export {
@@ -80,6 +82,7 @@ fn begin(visit: &mut Visit<'_>) -> Result<Export, Failure> {
     let is_csv = visit.fields.text("as") == "csv";
     let head = if is_csv { "topic,partition,offset,time,key,value\r\n" } else { "" };
     let first = head.to_owned() + &part(&mut reading, is_csv)?;
+    reading.partitions_max = PARTITIONS_MAX;
     Ok(Export { reading, is_csv, first })
 }
 

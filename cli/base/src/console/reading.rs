@@ -149,6 +149,8 @@ pub(super) struct Reading {
     pub(super) rest: Ranges,
     /// Partitions that are left out because their leader does not respond.
     pub(super) unavailable: Vec<i32>,
+    /// How many partitions [`next`](Self::next) selects from.
+    pub(super) partitions_max: usize,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -186,7 +188,7 @@ impl Reading {
             );
         };
         let scanner = Scanner::open(&visit.session.login.options, &search.topic, rest.len())?;
-        Ok(Self { search, scanner, rest, unavailable, _permit })
+        Ok(Self { search, scanner, rest, unavailable, partitions_max: usize::MAX, _permit })
     }
 
     pub(super) fn search(&self) -> &Search {
@@ -206,9 +208,11 @@ impl Reading {
             bytes_max: BYTES_MAX,
             keep: &keep,
         };
+        let ranges: Ranges =
+            self.rest.iter().take(self.partitions_max).map(|(index, range)| (*index, *range)).collect();
         let Selected { items, seen, rest } =
-            wanted.select(&self.rest, &mut |ranges, deadline, take| scanner.scan(ranges, deadline, take))?;
-        if !rest.is_empty() && rest == self.rest {
+            wanted.select(&ranges, &mut |ranges, deadline, take| scanner.scan(ranges, deadline, take))?;
+        if !rest.is_empty() && rest == ranges {
             let what = format!("cannot read topic {}", search.topic);
             return Err(Failure::new(
                 Exit::Unreachable,
@@ -216,7 +220,8 @@ impl Reading {
                 "the partition leaders did not respond in time",
             ));
         }
-        self.rest = rest;
+        self.rest.retain(|partition, _| !ranges.contains_key(partition));
+        self.rest.extend(rest);
         Ok((items, seen))
     }
 }

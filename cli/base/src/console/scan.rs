@@ -18,6 +18,8 @@ use crate::exit::{Exit, Failure};
 const POLL_MS: u32 = 50;
 /// What one fetch returns, over all partitions.
 const FETCH_BYTES: usize = 8 << 20;
+/// Partitions that are read at the same time. With more, each would get too small a share of a fetch for its batches.
+const PARTITIONS_MAX: usize = 32;
 
 /// The offsets from the first up to the second, which is excluded, by partition.
 pub(super) type Ranges = BTreeMap<i32, (Offset, Offset)>;
@@ -63,14 +65,14 @@ pub(super) struct Scanner {
 }
 
 impl Scanner {
-    /// For so many partitions at a time.
+    /// For a search of so many partitions.
     pub(super) fn open(options: &ClusterOptions, topic: &Str, partitions: usize) -> Result<Self, Failure> {
-        let per_partition = (FETCH_BYTES / partitions.max(1)).clamp(16 << 10, 1 << 20);
+        let per_partition = (FETCH_BYTES / partitions.clamp(1, PARTITIONS_MAX)).min(1 << 20);
         let config = ConsumerConfig {
             cluster: options.config("klamm-console")?,
             // Retention may delete the start of a range while it is read.
             auto_offset_reset: OffsetReset::Earliest,
-            fetch_max_wait_ms: 20,
+            fetch_max_wait_ms: 2,
             fetch_max_bytes: i32::try_from(FETCH_BYTES).expect("a few megabytes"),
             max_partition_fetch_bytes: i32::try_from(per_partition).expect("at most a megabyte"),
             max_partition_decompressed_bytes: 4 * per_partition,
@@ -84,6 +86,19 @@ impl Scanner {
     /// Passes each record in the ranges to `take`, in the order of its partition. If `take` returns `false`, that record and the rest
     /// of its range are dropped. Returns the parts of the other ranges that were not read by the deadline.
     pub(super) fn scan(
+        &mut self,
+        ranges: Ranges,
+        deadline: Instant,
+        take: &mut dyn FnMut(&ConsumerRecord) -> bool,
+    ) -> Result<Ranges, Failure> {
+        let (ranges, mut unread) = (Vec::from_iter(ranges), Ranges::new());
+        for some in ranges.chunks(PARTITIONS_MAX) {
+            unread.extend(self.scan_together(some.iter().copied().collect(), deadline, take)?);
+        }
+        Ok(unread)
+    }
+
+    fn scan_together(
         &mut self,
         mut left: Ranges,
         deadline: Instant,

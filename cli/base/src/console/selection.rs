@@ -104,7 +104,7 @@ impl<T> Selection<'_, T> {
     fn backward(&mut self, ranges: &Ranges, scan: &mut Scan<'_>) -> Result<Ranges, Failure> {
         let (began, mut rest) = (Instant::now(), ranges.clone());
         let mut size =
-            i64::try_from(self.wanted.count_max.div_ceil(ranges.len().max(1))).unwrap_or(1).clamp(1, 64);
+            i64::try_from(self.wanted.count_max.div_ceil(ranges.len().max(1))).unwrap_or(1).clamp(1, 4);
         loop {
             let open = rest
                 .iter()
