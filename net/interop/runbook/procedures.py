@@ -59,8 +59,8 @@ def excuse_by_report(site, *options):
 def first_look(site):
     """The commands that change nothing."""
     assert "orders" in site.run(runbook("Runbook", 1))
-    heading = next(key[1] for key, text in site.pages.blocks.items() if key[0] == "operations" and "status -o json" in text)
-    assert "billing" in site.run(operations(heading))
+    # `group list` leaves out brokers that respond slowly.
+    until(lambda: "billing" in site.run(operations("Health checks")), "the group is listed")
 
 
 def broker_restarted(site):
