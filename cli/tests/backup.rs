@@ -236,6 +236,18 @@ fn lost_metadata_is_taken_from_a_backup() {
     assert_eq!(work.records("data"), "first\nsecond\n");
 }
 
+/// Goal: a configuration can be used without the secrets that only the service is given.
+#[test]
+fn a_backup_does_not_need_the_secrets_of_the_node() {
+    let work = Work::new();
+    let config = "log.dirs=data\nconfig.providers=env\n\
+                  config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+                  delegation.token.secret.key=${env:KLAMM_TEST_UNSET_SECRET}\n";
+    fs::write(work.path("server.properties"), config).expect("a file");
+    work.ok("backup create b --config server.properties");
+    assert_eq!(fs::read_to_string(work.path("b/node-1/server.properties")).expect("a copy"), config);
+}
+
 /// Goal: an export is applied once, and not to a node that has run since.
 #[test]
 fn a_stale_export_is_refused() {

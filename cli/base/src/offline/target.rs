@@ -21,7 +21,7 @@ use crate::commands::serve::{DIRECTORY, machine, properties};
 use crate::exit::{Exit, Failure, Outcome};
 use crate::formatting::{is_formatted, owner};
 
-/// Whoever holds this file's lock uses the directory.
+/// A running node holds a lock on this file in each of its directories.
 pub(crate) const LOCK: &str = ".lock";
 /// How long a controller's address may take to accept a connection.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);

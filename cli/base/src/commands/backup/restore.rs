@@ -304,7 +304,7 @@ fn distrust(target: &Target, state: &NodeState) -> Outcome {
     Owner::of(&target.directories[0]).replace(&path, &content)
 }
 
-/// What the operator is told.
+/// The output of a restore.
 struct Restored {
     lines: Vec<String>,
     warnings: Vec<String>,

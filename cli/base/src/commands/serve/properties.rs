@@ -22,7 +22,16 @@ pub(super) fn settings(properties: &Properties) -> Result<Settings, Failure> {
 /// # Errors
 /// The file cannot be read, or other keys are wrong.
 pub fn placement(file: &Path) -> Result<Settings, Failure> {
-    let properties = Properties::read(file)?;
+    let mut entries = Properties::parse(file)?;
+    // The variables in secrets are often set only for the service, not for an operator's shell.
+    let is_secret =
+        |key: &str| ["jaas.config", ".password", ".secret.key"].iter().any(|end| key.ends_with(end));
+    for entry in
+        entries.iter_mut().filter(|entry| is_secret(&entry.key) && !entry.key.starts_with("config.providers"))
+    {
+        entry.value = entry.value.replace("${", "{");
+    }
+    let properties = Properties::resolved(file.display().to_string(), entries)?;
     secrets::check_swallowed(&properties)?;
     let (settings, mut errors) = Settings::examine(Config::default(), properties.pairs());
     errors.retain(|error| !error.key.contains("sasl.") && &*error.key != "security.protocol");
