@@ -42,6 +42,11 @@ pub fn broker_epoch(read: impl Fn(&str) -> Vec<u8>) -> Offset {
     }
 }
 
+/// The name and content of the file that records a broker epoch in a directory.
+pub fn broker_epoch_file(epoch: Offset) -> (&'static str, Bytes) {
+    (directory::BROKER_EPOCH, directory::encode_epoch(epoch))
+}
+
 /// The offset up to which each log of a directory is known to have been synced.
 pub fn synced_offsets(read: impl Fn(&str) -> Vec<u8>) -> impl Fn(&TopicPartition) -> Offset {
     let mut synced: SortedMap<TopicPartition, Offset> = SortedMap::new();

@@ -20,7 +20,7 @@ use crate::quorum::offline::{is_usable_epoch, log_files};
 use crate::sorted::SortedMap;
 use crate::types::{BrokerId, LeaderEpoch, Offset};
 
-/// The lost nodes may have used epochs that no survivor has seen, and clients may remember them. So many are skipped.
+/// The lost nodes may have used epochs that no survivor has seen, and clients may remember them. Recovery skips this many.
 const EPOCH_GAP: LeaderEpoch = 10_000;
 /// The same for offsets of the metadata log, which are also the broker epochs, and for producer ids.
 const ID_GAP: i64 = 1_000_000_000;

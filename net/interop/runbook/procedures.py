@@ -193,6 +193,10 @@ def only_a_broker_survives(site):
         site.machines[node].lose(site.machines[node].metadata)
     assert recover_by_steps(site)["metadata"]["node_id"] == 4
     assert not site.excused
+    # An intact partition needs no unclean election.
+    for machine in site.machines.values():
+        with open(f"{machine.root}/log", encoding="utf-8") as log:
+            assert "is_last_known=true" not in log.read()
 
 
 def cold_backup(site):

@@ -42,6 +42,11 @@ pub(crate) fn install(
     let mut kept = Vec::new();
     for (node, directory) in nodes {
         if !is_formatted(directory) {
+            // The controller trusts a broker's replicas only if all its directories record the same epoch.
+            if node.broker_epoch >= 0 {
+                let (name, content) = files::broker_epoch_file(node.broker_epoch);
+                Owner::of(directory).replace(&directory.join(name), &content)?;
+            }
             let content =
                 files::meta_properties(plan.assessment.cluster_id.clone(), node.id, node.directory_ids[0]);
             Owner::of(directory).replace(&directory.join(META_PROPERTIES), &content)?;
