@@ -196,7 +196,7 @@ def only_a_broker_survives(site):
     # An intact partition needs no unclean election.
     for machine in site.machines.values():
         with open(f"{machine.root}/log", encoding="utf-8") as log:
-            assert "is_last_known=true" not in log.read()
+            assert "from outside the ISR" not in log.read(), f"node {machine.node} has logged an unclean election"
 
 
 def cold_backup(site):
