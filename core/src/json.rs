@@ -1,4 +1,4 @@
-//! The little JSON there is in Kafka's files, and in tokens.
+//! The little JSON there is in Kafka's files.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use core::str::CharIndices;
 /// Deeper nesting than any of Kafka's files has is refused: bytes from outside do not choose our stack.
 const DEPTH_MAX: u32 = 8;
 
-/// A JSON value. Numbers are whole: nobody looks at the fraction of a second in which a token ends.
+/// A JSON value. Numbers are whole: a fraction is dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Json {
     Null,
@@ -188,7 +188,7 @@ mod tests {
         assert_eq!(json.number("b"), None);
     }
 
-    /// Goal: names in tokens are read in whatever letters, and times without their fractions.
+    /// Goal: texts are read in whatever letters, and numbers without their fractions.
     #[test]
     fn letters_have_numbers() {
         let json = Json::parse("{\"a\":\"\\u00e4\\ud83d\\ude00\\n\",\"b\":1700000000.123}").expect("legal");

@@ -1,6 +1,5 @@
 //! The tokens with which this process authenticates by OAUTHBEARER, and when they are replaced.
 
-mod key;
 mod retrieve;
 
 use std::io;

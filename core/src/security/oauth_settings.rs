@@ -93,6 +93,32 @@ pub fn file_path(url: &str) -> Option<&str> {
     Some(local.or_else(|| path.strip_prefix("//")).unwrap_or(path))
 }
 
+/// Why a `sasl.oauthbearer.*` or `sasl.login.*` key has no effect in a client that uses OAUTHBEARER, if it has none.
+pub fn why_unused_by_client(key: &str, get: impl Fn(&str) -> Option<Str>) -> Option<&'static str> {
+    let settings = Settings { get: &get, module: None };
+    let has = |name: &str| settings.text(&format!("sasl.oauthbearer.{name}")).is_some();
+    let is_jwt_bearer =
+        get("sasl.oauthbearer.jwt.retriever.class").is_some_and(|it| it.contains("JwtBearer"));
+    let has_assertion = is_jwt_bearer || has("assertion.claim.iss") || has("assertion.file");
+    if !KEYS.contains(&key) {
+        return (key != "sasl.login.callback.handler.class")
+            .then_some("Kafka's Java client has no such setting");
+    }
+    let name = key.strip_prefix("sasl.oauthbearer.")?;
+    let starts_with = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
+    if starts_with(&["clock.", "expected.", "jwks."]) && !has("jwks.endpoint.url") {
+        Some("without sasl.oauthbearer.jwks.endpoint.url, only the broker validates the token")
+    } else if starts_with(&["assertion."]) && !has_assertion {
+        Some(
+            "assertions need sasl.oauthbearer.assertion.claim.iss, an assertion file, or JwtBearerJwtRetriever",
+        )
+    } else if starts_with(&["assertion."]) && name != "assertion.file" && has("assertion.file") {
+        Some("sasl.oauthbearer.assertion.file takes precedence")
+    } else {
+        (name.ends_with("client.secret") && has_assertion).then_some("an assertion is sent instead")
+    }
+}
+
 /// Configuration keys and the options of a JAAS login module.
 #[derive(Clone, Copy)]
 pub(super) struct Settings<'a> {

@@ -109,7 +109,7 @@ fn sign(signer: &AssertionSigner, now_ms: i64) -> Result<String, ConfigError> {
         format!("-----BEGIN {label}-----\n{pem}\n-----END {label}-----")
     };
     let keys = (assertion::KEY_FILE, assertion::PASSPHRASE);
-    let key = super::key::signing_key(&pem, path, signer.passphrase.as_ref(), keys)?;
+    let key = crate::tls::signing_key(&pem, path, signer.passphrase.as_ref(), keys)?;
     let is_rsa = signer.algorithm == Algorithm::Rsa(256);
     let (scheme, needed) = match is_rsa {
         true => (SignatureScheme::RSA_PKCS1_SHA256, "RS256 needs an RSA key"),

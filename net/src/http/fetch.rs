@@ -173,8 +173,8 @@ fn refusal(status: StatusCode, body: &[u8], fetch: &Fetch<'_>) -> io::Error {
     let told: Vec<&str> = members.iter().filter_map(|name| json[name].as_str()).collect();
     let mut reason =
         if told.is_empty() { String::from_utf8_lossy(body).into_owned() } else { told.join(": ") };
-    // Some servers quote the request.
-    for secret in secrets(fetch).iter().filter(|secret| secret.len() >= 4) {
+    // Some servers quote the request. A very short secret would match ordinary words, and be revealed by the gap.
+    for secret in secrets(fetch).iter().filter(|secret| secret.len() >= 8) {
         reason = reason.replace(secret, "(hidden)");
     }
     let reason = reason.split_whitespace().collect::<Vec<_>>().join(" ");

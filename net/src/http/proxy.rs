@@ -5,6 +5,7 @@ use std::{fmt, io};
 use hyper::Uri;
 use hyper::header::HeaderValue;
 use hyper_util::client::proxy::matcher::Matcher;
+use klamm_core::security::token_source::form_encoded;
 
 use super::url;
 
@@ -59,6 +60,12 @@ impl Proxies {
             let host = present(property(&setting))?;
             let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
             let port = present(property(&format!("{prefix}Port"))).unwrap_or_else(|| default_port.into());
+            let encoded = |name: &str| {
+                Some(form_encoded(&property(&format!("{prefix}{name}"))?, "").replace('+', "%20"))
+            };
+            let user =
+                encoded("User").map(|user| format!("{user}:{}@", encoded("Password").unwrap_or_default()));
+            let host = user.unwrap_or_default() + &host;
             let exceptions = match property("http.nonProxyHosts") {
                 Some(hosts) if hosts.is_empty() => hosts,
                 hosts => format!("{}|{LOCAL_HOSTS}", hosts.unwrap_or_default()),

@@ -25,6 +25,7 @@ mod pbe;
 mod pem;
 mod pfx;
 mod preflight;
+mod private_key;
 mod secp521r1;
 mod signature;
 mod signer;
@@ -50,6 +51,7 @@ pub(crate) use listener::{ListenerTls, NodeTls, PeerTls, tell_end};
 pub use over::OverTls;
 pub(crate) use over::dial;
 pub use preflight::{Preflight, preflight};
+pub(crate) use private_key::signing_key;
 pub use stream::{Secured, TlsStream};
 
 /// What a client speaks TLS with. Cheap to clone.

@@ -37,6 +37,16 @@ pub(super) fn load(der: &[u8], public: &SubjectPublicKeyInfo<'_>) -> Option<Arc<
     algorithm.verifies(public, MESSAGE, &signer.sign(MESSAGE).ok()?).then_some(key)
 }
 
+/// A key that comes without a certificate: whatever `ring` loads, any RSA key, or a P-256 key without its public half.
+pub(super) fn load_alone(der: &[u8]) -> Option<Arc<dyn SigningKey>> {
+    const P256: &str = "1.2.840.10045.3.1.7";
+    let curve = || Element::sequence(der)?.get(1)?.children()?.get(1)?.oid();
+    in_ring(der).or_else(|| match curve() {
+        Some(name) if name == P256 => curve_key(KeyType::P256, bare(der)?),
+        _ => rsa_key(bare(der)?),
+    })
+}
+
 fn in_ring(der: &[u8]) -> Option<Arc<dyn SigningKey>> {
     any_supported_type(&PrivateKeyDer::try_from(der).ok()?).ok()
 }

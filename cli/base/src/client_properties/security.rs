@@ -2,7 +2,7 @@
 
 use klamm_core::config::{is_broker_key, is_security_key};
 use klamm_core::security::jaas::{self, LoginModule, PLAIN, SCRAM};
-use klamm_core::security::oauth_settings::{self, AUDIENCE, ISSUER, VALIDATOR};
+use klamm_core::security::oauth_settings::why_unused_by_client;
 use klamm_core::security::sasl::Mechanism;
 use klamm_net::java;
 
@@ -110,13 +110,9 @@ impl ClientProperties {
             JAAS | "sasl.mechanism" | "sasl.mechanisms" => None,
             "sasl.username" | "sasl.password" => self.get(JAAS).map(|_| "sasl.jaas.config overrides it"),
             "sasl.kerberos.service.name" => only_for(Mechanism::Gssapi),
-            _ if self.get(VALIDATOR).is_none()
-                && (key.contains(".jwks.") || [AUDIENCE, ISSUER].contains(&key)) =>
-            {
-                Some("it is a broker setting")
-            }
-            _ if key == LOGIN_HANDLER || oauth_settings::KEYS.contains(&key) => {
-                only_for(Mechanism::OAuthBearer)
+            _ if key.starts_with("sasl.oauthbearer.") || key.starts_with("sasl.login.") => {
+                let get = |key: &str| self.get(key).map(Into::into);
+                only_for(Mechanism::OAuthBearer).or_else(|| why_unused_by_client(key, get))
             }
             _ => Some("Klamm's clients do not use it"),
         }

@@ -342,7 +342,11 @@ async fn serve(
     let log_dirs = config.log_dirs.clone();
     let waits_for = waits_for(&config.node, &log_dirs);
     let (pages, web) = (pages(&config.node), panel::Web::new(&config.node));
-    let mut bound = Server::bind(TokioPlatform::current(), config).await.map_err(|error| told(&error))?;
+    let mut bound = tokio::select! {
+        bound = Server::bind(TokioPlatform::current(), config) => bound.map_err(|error| told(&error))?,
+        // It may wait for an OAuth issuer, and nothing runs yet.
+        () = signals.next() => return Ok(()),
+    };
     pages.into_iter().for_each(|pages| bound.serve_pages(pages));
     bound
         .secure(tls)

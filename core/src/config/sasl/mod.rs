@@ -42,16 +42,18 @@ const NO_CLASS: &str = "no Java class is loaded that could decide who is let in,
 const OF_ONE: [&str; 7] =
     [ENABLED, HANDLER, JAAS, LOCAL_RULES, LOGIN_HANDLER, REAUTH, ticket_source::SERVICE];
 
-/// Kafka's classes that check signed tokens: since 4.0, and before.
-const TOKEN_HANDLERS: [&str; 2] = [
+/// Kafka's classes that check signed tokens (since 4.0, and before) and unsecured ones.
+const TOKEN_HANDLERS: [&str; 3] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+    oauth::UNSECURED_VALIDATOR,
 ];
 
-/// Kafka's classes that get tokens to log in with: since 4.0, and before.
-const LOGIN_HANDLERS: [&str; 2] = [
+/// Kafka's classes that get tokens to log in with: since 4.0, before, and unsecured ones.
+const LOGIN_HANDLERS: [&str; 3] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
+    "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
 ];
 
 /// What the configuration says about logins.
@@ -267,7 +269,7 @@ impl Reader<'_> {
         }
         if mechanism == Mechanism::OAuthBearer {
             let module = module.as_ref().map(|(_, module)| module);
-            config.tokens = Some(self.tokens(listener, module, handler.is_some()));
+            config.tokens = Some(self.tokens(listener, module, handler.as_ref()));
         }
         if let (Mechanism::Gssapi, Some((key, module))) = (mechanism, &module) {
             config.kerberos = self.kerberos(listener, key, module);

@@ -11,6 +11,8 @@ use crate::security::token_options::TokenOptions;
 use crate::security::token_source::TokenSource;
 use crate::security::tokens::TokenRules;
 
+pub(super) const UNSECURED_VALIDATOR: &str = "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
+
 impl Reader<'_> {
     /// A key as it was given for a listener, with its value.
     fn oauth_key(&self, listener: &str, key: &str) -> Option<(Str, Str)> {
@@ -31,11 +33,21 @@ impl Reader<'_> {
         &mut self,
         listener: &str,
         module: Option<&LoginModule>,
-        wants_keys: bool,
+        handler: Option<&(Str, Str)>,
     ) -> TokenRules {
+        let unsecured = handler.filter(|(_, class)| **class == *UNSECURED_VALIDATOR);
+        let wants_keys = handler.is_some() && unsecured.is_none();
         let rules = TokenRules::read(|key| Some(self.oauth_key(listener, key)?.1), module, wants_keys);
         let Some(rules) = self.reported(listener, rules) else { return TokenRules::default() };
         if rules.keys.is_some() {
+            if let Some((key, _)) = unsecured {
+                self.refuse(
+                    key,
+                    alloc::format!(
+                        "accepts unsecured tokens and would ignore {JWKS_URL}: remove one of the two keys"
+                    ),
+                );
+            }
             return rules;
         }
         // A general key may be meant for another listener, which has a JWKS URL of its own.
