@@ -321,6 +321,22 @@ fn a_delegation_token_lets_others_in() {
     assert_eq!(end_of(&mut broker, &mut alice, AdminCall::RenewToken, &token, -1), missing);
 }
 
+/// Goal: a user who requested a token for another owner sees it, but cannot renew it. Source: KIP-373.
+#[test]
+fn the_requester_of_a_delegation_token_sees_it() {
+    let mut broker = broker(0);
+    let mut admin = client(Mechanism::Plain, "admin", "admin-secret");
+    let new = NewToken { owner: Some(Principal::user("alice")), ..NewToken::default() };
+    let token = make_token(&mut broker, &mut admin, new).expect("there is no authorizer");
+    for (name, count) in [("admin", 1), ("alice", 1), ("bob", 0)] {
+        let described =
+            call(&mut broker, &mut admin, AdminCall::DescribeTokens(Some(vec![Principal::user(name)])));
+        assert!(matches!(described, Ok(AdminReply::Tokens(Ok(tokens))) if tokens.len() == count), "{name}");
+    }
+    let renewed = end_of(&mut broker, &mut admin, AdminCall::RenewToken, &token, -1);
+    assert_eq!(renewed, Err(ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH));
+}
+
 /// Goal: no password is in anything that is logged, traced, recorded or shown: configuration, inputs, effects, and answers about settings.
 #[test]
 fn passwords_show_nowhere() {
