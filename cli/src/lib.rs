@@ -34,10 +34,19 @@ use crate::exit::{EXIT_CODES, Exit, Failure};
 
 /// What `--version` says.
 const VERSION: &str = if cfg!(feature = "laboratory") {
-    env!("CARGO_PKG_VERSION")
+    concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("KLAMM_BUILD_COMMIT"), ")")
 } else {
-    concat!(env!("CARGO_PKG_VERSION"), " without the laboratory (sim, scenario, check, jepsen, lab)")
+    concat!(
+        env!("CARGO_PKG_VERSION"),
+        " (commit ",
+        env!("KLAMM_BUILD_COMMIT"),
+        ") without the laboratory (sim, scenario, check, jepsen, lab)"
+    )
 };
+
+/// The commit that this binary was built from, as `build.rs` found it.
+#[cfg(feature = "laboratory")]
+const COMMIT: &str = env!("KLAMM_BUILD_COMMIT");
 
 /// A Kafka-compatible broker that is one pure state machine, with its tools.
 #[derive(Debug, Parser)]
@@ -53,6 +62,8 @@ pub struct Klamm {
 
 /// Runs the command named by the process's arguments.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "laboratory")]
+    klamm_sim::commit::set(COMMIT);
     completing::maybe_answer();
     let mut arguments = with_tool_name(std::env::args_os().collect());
     let is_kafkas = is_kafkas(&arguments);

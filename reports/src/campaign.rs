@@ -96,7 +96,12 @@ fn share(count: u64, most: u64) -> u64 {
 impl Campaign {
     /// The page.
     pub fn page(&self) -> String {
-        let mut page = Page::new(&self.title, self.holds, &self.lead);
+        self.page_with_warning(None)
+    }
+
+    /// The page, with a warning in the place of a plain success if there is one.
+    pub fn page_with_warning(&self, warning: Option<&str>) -> String {
+        let mut page = Page::warning(&self.title, self.holds, warning, &self.lead);
         page.facts(&self.facts);
         page.again(&self.again);
         if !self.failures.is_empty() {

@@ -5,8 +5,11 @@
 
 use core::fmt::Write as _;
 
+use plotters::coord::ranged1d::Ranged as _;
+use plotters::coord::types::RangedCoordf64;
 use plotters::prelude::*;
 
+use crate::download::field;
 use crate::html::escaped;
 use crate::{Nanos, Strike, bands, notable};
 
@@ -16,6 +19,9 @@ pub(crate) const LEFT: u32 = 76;
 pub(crate) const RIGHT: u32 = 14;
 /// Room for the letters of strikes.
 const TOP: u32 = 18;
+
+/// An axis has at most this many ticks.
+const TICKS_MAX: usize = 11;
 
 const INK: RGBColor = RGBColor(0x1b, 0x1d, 0x21);
 const GRID: RGBColor = RGBColor(0xd5, 0xd8, 0xde);
@@ -127,6 +133,7 @@ impl Chart<'_> {
         chart
             .configure_mesh()
             .disable_x_mesh()
+            .x_labels(TICKS_MAX)
             .light_line_style(TRANSPARENT)
             .bold_line_style(GRID)
             .axis_style(INK)
@@ -173,6 +180,7 @@ impl Chart<'_> {
         match self.content {
             Content::Points(_) if (value - value.round()).abs() > 1e-6 => String::new(),
             Content::Points(_) => label(10_f64.powf(value)),
+            _ if self.up == "offset" && (value - value.round()).abs() > 1e-6 => String::new(),
             _ => label(value),
         }
     }
@@ -183,6 +191,29 @@ impl Chart<'_> {
         svg.truncate(end);
         letters(self.strikes, self.end, f64::from(TOP) - 4.0, svg);
         svg.push_str("</svg>");
+    }
+
+    /// The data of the chart, one point per row.
+    pub(crate) fn csv(&self) -> String {
+        let (across, up) = (self.across.replace(' ', "_"), self.up.replace(' ', "_"));
+        let mut csv = String::new();
+        match &self.content {
+            Content::Lines(lines) => {
+                let _ = writeln!(csv, "series,{across},{up}");
+                for (name, points) in lines {
+                    csv.extend(points.iter().map(|(x, y)| format!("{},{x},{y}\n", field(name))));
+                }
+            }
+            Content::Bars(width, bars) => {
+                let _ = writeln!(csv, "from_{across},to_{across},{up}");
+                csv.extend(bars.iter().map(|(x, y)| format!("{x:.6},{:.6},{y:.3}\n", x + width)));
+            }
+            Content::Points(points) => {
+                let _ = writeln!(csv, "{across},{up},failed");
+                csv.extend(points.iter().map(|(x, y, failed)| format!("{x},{y},{failed}\n")));
+            }
+        }
+        csv
     }
 
     /// The names of the lines.
@@ -206,6 +237,12 @@ impl Chart<'_> {
 /// The place of a time on charts and lanes.
 pub(crate) fn across(time: f64, end: f64) -> f64 {
     f64::from(LEFT) + time / end.max(1e-6) * f64::from(WIDTH - LEFT - RIGHT)
+}
+
+/// The ticks of an axis from zero to `end`, with their labels. Charts and lanes share them.
+pub(crate) fn ticks(end: f64) -> Vec<(f64, String)> {
+    let axis = RangedCoordf64::from(0.0..end.max(1e-6));
+    axis.key_points(TICKS_MAX).into_iter().map(|tick| (tick, label(tick))).collect()
 }
 
 pub(crate) fn width() -> u32 {

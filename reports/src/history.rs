@@ -53,7 +53,12 @@ pub struct History {
 impl History {
     /// The page.
     pub fn page(&self) -> String {
-        let mut page = Page::new(&self.title, self.holds, &self.lead);
+        self.page_with_warning(None)
+    }
+
+    /// The page, with a warning in the place of a plain success if there is one.
+    pub fn page_with_warning(&self, warning: Option<&str>) -> String {
+        let mut page = Page::warning(&self.title, self.holds, warning, &self.lead);
         page.facts(&self.facts);
         page.again(&self.again);
         let (broken, harmless): (Vec<&Anomaly>, Vec<&Anomaly>) =

@@ -50,12 +50,24 @@ pub enum Cell {
 impl Page {
     /// A page that begins with its verdict.
     pub fn new(title: &str, holds: bool, lead: &str) -> Self {
-        Self::judged(title, holds, if holds { "✓ holds" } else { "✗ broken" }, lead)
+        Self::judged(title, holds, if holds { "✓ No violation" } else { "✗ Violation" }, lead)
+    }
+
+    /// The same with a warning in the place of a plain success, if there is one: data loss that is allowed, for example.
+    pub fn warning(title: &str, holds: bool, warning: Option<&str>, lead: &str) -> Self {
+        match warning.filter(|_| holds) {
+            Some(warning) => Self::headed("warning", &format!("⚠ {warning}"), title, lead),
+            None => Self::new(title, holds, lead),
+        }
     }
 
     /// The same with a verdict in other words.
     pub fn judged(title: &str, is_good: bool, word: &str, lead: &str) -> Self {
-        let (class, word) = (if is_good { "good" } else { "bad" }, escaped(word));
+        Self::headed(if is_good { "good" } else { "bad" }, word, title, lead)
+    }
+
+    fn headed(class: &str, word: &str, title: &str, lead: &str) -> Self {
+        let word = escaped(word);
         let body = format!(
             "<header class=\"{class}\"><p class=\"verdict\">{word}</p><h1>{}</h1><p class=\"lead\">{}</p></header>",
             escaped(title),
@@ -123,7 +135,7 @@ impl Page {
             escaped(sentence)
         );
         if !steps.is_empty() {
-            self.body.push_str("<p class=\"quiet\">What led to it:</p><ol>");
+            self.body.push_str("<p class=\"quiet\">Earlier events:</p><ol>");
             for step in steps {
                 let _ = write!(self.body, "<li>{}</li>", escaped(step));
             }

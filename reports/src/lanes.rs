@@ -2,7 +2,8 @@
 
 use core::fmt::Write as _;
 
-use crate::chart::{across, letters, seconds, width};
+use crate::chart::{across, letters, seconds, ticks, width};
+use crate::download::field;
 use crate::html::escaped;
 use crate::{Nanos, Strike, bands, moment, notable};
 
@@ -40,13 +41,13 @@ impl State {
 
     fn words(self) -> &'static str {
         match self {
-            Self::Leads => "leads",
+            Self::Leads => "leader",
             Self::InSync => "in sync",
             Self::Behind => "not in sync",
             Self::Down => "down",
             Self::Ok => "succeeded",
             Self::Failed => "failed",
-            Self::Unknown => "nobody knows",
+            Self::Unknown => "unknown",
         }
     }
 
@@ -122,15 +123,12 @@ pub(crate) fn svg(lanes: &[Lane], end: Nanos, strikes: &[Strike], alternative: &
         );
         lane.spans.iter().for_each(|span| draw(span, top, end, &mut svg));
     }
-    let decimals = if end < 0.5 { 4 } else { 2 };
-    for part in 0..=10 {
-        let time = end * f64::from(part) / 10.0;
+    for (time, label) in ticks(end) {
         let _ = write!(
             svg,
-            "<text class=\"quiet\" x=\"{:.1}\" y=\"{:.0}\" font-size=\"13\" text-anchor=\"{}\">{time:.decimals$}</text>",
+            "<text class=\"quiet\" x=\"{:.1}\" y=\"{:.0}\" font-size=\"13\" text-anchor=\"middle\">{label}</text>",
             across(time, end),
             bottom + 18.0,
-            if part == 10 { "end" } else { "middle" }
         );
     }
     svg.push_str("</svg>");
@@ -162,6 +160,18 @@ fn draw(span: &Span, top: f64, end: f64, svg: &mut String) {
             escaped(text)
         );
     }
+}
+
+/// The data of lanes, one span per row.
+pub(crate) fn csv(lanes: &[Lane]) -> String {
+    let mut csv = String::from("lane,from_seconds,to_seconds,state,text\n");
+    for lane in lanes {
+        for Span { from, to, state, text, .. } in &lane.spans {
+            let (from, to) = (seconds(*from), seconds(*to));
+            let _ = writeln!(csv, "{},{from},{to},{},{}", field(&lane.name), state.words(), field(text));
+        }
+    }
+    csv
 }
 
 /// What the patterns mean.

@@ -12,6 +12,7 @@ pub mod bugs;
 pub mod campaign;
 mod chart;
 pub mod comparison;
+mod download;
 pub mod history;
 pub mod html;
 pub mod lanes;

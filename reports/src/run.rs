@@ -1,10 +1,13 @@
 //! The page of one run: what is broken, how it came to that, and what replicas and clients saw meanwhile.
 
-use crate::chart::{Chart, Content, seconds};
-use crate::html::{Cell, Page};
+use core::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::chart::{Chart, Content, across, seconds, width};
+use crate::html::{Cell, Page, escaped};
 use crate::lanes::{self, Lane, State};
 use crate::scene::Scene;
-use crate::{Again, Answer, Finding, Nanos, Strike, moment, span};
+use crate::{Again, Answer, Finding, Nanos, Strike, download, moment, notable, span};
 
 /// One replica's log over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -59,40 +62,104 @@ pub struct Run {
     pub notes: Vec<(String, String)>,
 }
 
+/// Acknowledged records that were lost, as charts mark them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Loss {
+    /// The name of their partition.
+    pub partition: String,
+    /// When the loss was found.
+    pub time: Nanos,
+    /// How many.
+    pub count: u64,
+}
+
+impl Loss {
+    /// A loss of `count` records.
+    pub fn new(partition: String, time: Nanos, count: u64) -> Self {
+        Self { partition, time, count }
+    }
+}
+
+/// What the first screen of a run's page explains.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// Replaces a plain success, as after data loss that is allowed.
+    pub warning: Option<String>,
+    /// The results, by name. They precede everything else.
+    pub results: Vec<(String, String)>,
+    /// The title of `chain`.
+    pub title: String,
+    /// The events that explain the result, in order. The last one is the result.
+    pub chain: Vec<(Nanos, String)>,
+    /// The lost records.
+    pub losses: Vec<Loss>,
+    /// For the first partition: time, and the offset below which at least one replica has synced its log.
+    pub synced: Vec<(Nanos, i64)>,
+    /// The sequence diagram is collapsed up to this time.
+    pub start_up: Nanos,
+}
+
 impl Run {
     /// The page.
     pub fn page(&self) -> String {
-        let mut page = Page::new(&self.title, self.holds, &self.lead);
-        page.facts(&self.facts);
-        page.again(&self.again);
+        self.explained(&Explanation::default())
+    }
+
+    /// The page, starting with an explanation.
+    pub fn explained(&self, explanation: &Explanation) -> String {
+        let mut page = Page::warning(&self.title, self.holds, explanation.warning.as_deref(), &self.lead);
+        if !explanation.results.is_empty() {
+            page.facts(&explanation.results);
+        }
+        if !explanation.chain.is_empty() {
+            page.section(&explanation.title);
+            page.raw("<ol class=\"chain\">");
+            for (time, text) in &explanation.chain {
+                page.raw(&format!("<li><code>{}</code><span>{}</span></li>", moment(*time), escaped(text)));
+            }
+            page.raw("</ol>");
+        }
+        for (place, partition) in self.partitions.iter().enumerate() {
+            let synced = if place == 0 { &explanation.synced[..] } else { &[] };
+            self.partition(&mut page, partition, synced, &explanation.losses);
+        }
         if !self.findings.is_empty() {
-            page.section("What is broken");
+            page.section("Violations");
             self.findings.iter().for_each(|finding| page.finding(finding));
         }
-        if let Some((svg, caption)) = self.scene.svg() {
-            page.section(if self.holds { "What happened" } else { "How it came to that" });
-            page.figure(&svg, "", &caption);
-        }
-        if !self.partitions.is_empty() {
-            page.section("Replicas");
-            self.partitions.iter().for_each(|partition| self.partition(&mut page, partition));
-        }
+        page.section("Reproduce");
+        page.again(&self.again);
+        page.facts(&self.facts);
+        self.diagram(&mut page, explanation.start_up);
         if !self.answers.is_empty() {
-            page.section("What producers saw");
+            page.section("Producers");
             load(&mut page, &self.answers, &self.strikes, self.end);
         }
         strikes(&mut page, &self.strikes);
         if !self.notes.is_empty() {
-            page.section("Everything else");
+            page.section("Details");
             self.notes.iter().for_each(|(title, text)| page.folded(title, text));
         }
         page.finish()
     }
 
-    fn partition(&self, page: &mut Page, partition: &Partition) {
+    fn diagram(&self, page: &mut Page, start_up: Nanos) {
+        let (start, rest) = self.scene.split_at(start_up);
+        let Some((svg, caption)) = rest.svg() else { return };
+        page.section("Sequence diagram");
+        if let Some((svg, caption)) = start.svg() {
+            page.raw(&format!("<details><summary>Start-up (the first {})</summary>", span(start_up)));
+            page.figure(&svg, "", &caption);
+            page.raw("</details>");
+        }
+        page.figure(&svg, "", &caption);
+    }
+
+    fn partition(&self, page: &mut Page, partition: &Partition, synced: &[(Nanos, i64)], losses: &[Loss]) {
         let Partition { name, note, marks, committed, lanes } = partition;
-        page.heading(name);
-        page.paragraph(note);
+        page.section(&format!("Partition {name}"));
         let points = |marks: &[(Nanos, i64)]| -> Vec<(f64, f64)> {
             // Marks do not change between two looks at them: the line goes in steps.
             let mut points: Vec<(f64, f64)> = Vec::new();
@@ -105,26 +172,80 @@ impl Run {
         };
         let mut lines = vec![("committed".to_owned(), points(committed))];
         lines.extend(marks.iter().map(|marks| (format!("log end of {}", marks.name), points(&marks.ends))));
+        if !synced.is_empty() {
+            lines.push(("synced on any replica".to_owned(), points(synced)));
+        }
         let chart = Chart {
-            alternative: format!("Ends of the logs of {name} over time, and what is committed"),
+            alternative: format!("Log end offsets and the committed offset of {name} over time"),
             up: "offset",
             across: "seconds",
             content: Content::Lines(lines),
             end: seconds(self.end),
-            height: 330,
+            height: CHART_HEIGHT,
             strikes: &self.strikes,
             from_zero: false,
         };
-        page.figure(
-            &chart.svg(),
-            &chart.legend(),
-            "A log that falls back was cut, or has lost what was not synced.",
+        let losses: Vec<&Loss> = losses.iter().filter(|loss| loss.partition == *name).collect();
+        let svg = with_losses(chart.svg(), &losses, self.end);
+        let caption = format!(
+            "A log end falls when the log is truncated or loses unsynced data.{}",
+            letter_legend(&self.strikes)
         );
-        let alternative = format!("Who led {name}, and who was in sync, over time");
+        saved_figure(page, &format!("{name}-offsets"), (&svg, &chart.legend(), &chart.csv()), &caption);
+        let alternative = format!("The leader and the ISR of {name} over time");
         let svg = lanes::svg(lanes, self.end, &self.strikes, &alternative);
         let legend = lanes::legend(&[State::Leads, State::InSync, State::Behind, State::Down]);
-        page.figure(&svg, &legend, "In sync as the controller says; the number is the leader's epoch.");
+        let caption = format!("The leader and the ISR, on the time axis of the chart above. {note}");
+        saved_figure(page, &format!("{name}-replicas"), (&svg, &legend, &lanes::csv(lanes)), &caption);
     }
+}
+
+/// The height of a partition's chart.
+const CHART_HEIGHT: u32 = 280;
+/// The width that the label of a loss needs.
+const LOSS_LABEL: f64 = 90.0;
+
+/// Marks lost records in a chart. Losses that are too close for a label each share one.
+fn with_losses(mut svg: String, losses: &[&Loss], end: Nanos) -> String {
+    let mut marks: Vec<(f64, u64)> = Vec::new();
+    for loss in losses {
+        let x = across(seconds(loss.time.min(end)), seconds(end));
+        match marks.last_mut() {
+            Some((first, count)) if x - *first < LOSS_LABEL => *count += loss.count,
+            _ => marks.push((x, loss.count)),
+        }
+    }
+    svg.truncate(svg.rfind("</svg>").unwrap_or(svg.len()));
+    for (x, count) in marks {
+        let is_at_right = x + LOSS_LABEL > f64::from(width());
+        let (anchor, label_x) = if is_at_right { ("end", x - 6.0) } else { ("start", x + 6.0) };
+        let _ = write!(
+            svg,
+            "<line class=\"lost\" x1=\"{x:.1}\" x2=\"{x:.1}\" y1=\"18\" y2=\"{}\"/>\
+             <text class=\"lost-label halo\" x=\"{label_x:.1}\" y=\"52\" font-size=\"15\" text-anchor=\"{anchor}\">✕ {count} lost</text>",
+            CHART_HEIGHT - 40
+        );
+    }
+    svg + "</svg>"
+}
+
+/// What the letters above a chart stand for.
+fn letter_legend(strikes: &[Strike]) -> String {
+    let mut names: BTreeMap<char, BTreeSet<&str>> = BTreeMap::new();
+    for strike in notable(strikes) {
+        names.entry(strike.letter).or_default().insert(&strike.name);
+    }
+    let entries =
+        names.into_iter().map(|(letter, names)| format!("{letter} = {}", Vec::from_iter(names).join(", ")));
+    match entries.collect::<Vec<_>>().join("; ") {
+        entries if entries.is_empty() => entries,
+        entries => format!(" Faults: {entries}."),
+    }
+}
+
+/// A figure with links that save it.
+fn saved_figure(page: &mut Page, name: &str, (svg, legend, csv): (&str, &str, &str), caption: &str) {
+    page.figure(svg, &format!("{legend}{}", download::links(name, svg, legend, csv)), caption);
 }
 
 /// Throughput and latency.
@@ -147,14 +268,12 @@ pub(crate) fn load(page: &mut Page, answers: &[Answer], strikes: &[Strike], end:
         strikes,
         from_zero: false,
     };
-    page.figure(
-        &chart.svg(),
-        "",
-        "Records acknowledged per second. Letters and shades mark faults and how long they last.",
-    );
+    let caption =
+        "Records acknowledged per second. Letters mark faults, and shading shows how long they last.";
+    saved_figure(page, "throughput", (&chart.svg(), "", &chart.csv()), caption);
     let points =
         answers.iter().map(|answer| (seconds(answer.time), answer.waited as f64 / 1e6, answer.records == 0));
-    chart.alternative = "How long each answer took, over time".to_owned();
+    chart.alternative = "The latency of each Produce request, over time".to_owned();
     chart.up = "milliseconds";
     chart.content = Content::Points(points.collect());
     let mut waits: Vec<Nanos> =
@@ -164,12 +283,11 @@ pub(crate) fn load(page: &mut Page, answers: &[Answer], strikes: &[Strike], end:
         waits.get(waits.len() * percent / 100).or(waits.last()).map_or("-".to_owned(), |wait| span(*wait))
     };
     let caption = format!(
-        "How long producers waited for each answer; rings were refused. Each line is ten times the one below. Half of what was acknowledged took at most {}, 99 of \
-         100 at most {}.",
+        "The latency of each Produce request, on a logarithmic scale; rings are failed requests. Median {}, 99th percentile {}.",
         at(50),
         at(99)
     );
-    page.figure(&chart.svg(), "", &caption);
+    saved_figure(page, "latency", (&chart.svg(), "", &chart.csv()), &caption);
 }
 
 /// Longer lists of strikes are folded.
@@ -195,9 +313,9 @@ pub(crate) fn strikes_of(page: &mut Page, title: &str, strikes: &[Strike]) {
             Cell::Text(strike.text.clone()),
         ]
     });
-    let headings = ["", "at", "for", "fault", "what it did"];
+    let headings = ["", "at", "duration", "fault", "details"];
     if strikes.len() > LISTED_MAX {
-        page.raw(&format!("<details><summary>All {} strikes</summary>", strikes.len()));
+        page.raw(&format!("<details><summary>All {} faults</summary>", strikes.len()));
         page.table(&headings, rows);
         page.raw("</details>");
     } else {

@@ -132,6 +132,13 @@ struct Row {
 }
 
 impl Scene {
+    /// The part before a time, and the rest.
+    pub(crate) fn split_at(&self, time: Nanos) -> (Self, Self) {
+        let (before, rest) = self.happenings.iter().cloned().partition(|happening| happening.time < time);
+        let part = |happenings| Self { hosts: self.hosts.clone(), happenings };
+        (part(before), part(rest))
+    }
+
     /// The indexes of what is shown.
     fn chosen(&self) -> Vec<usize> {
         let mut chosen: Vec<usize> =
@@ -189,9 +196,8 @@ impl Scene {
     pub(crate) fn svg(&self) -> Option<(String, String)> {
         let chosen = self.chosen();
         let caption = format!(
-            "{} of {} messages and events, those that matter most for what was found. Time goes down and is not to \
-             scale; a dashed lane is a process that is still loading, no lane none at all. ✕ marks a message that never \
-             arrived.",
+            "The {} most relevant of {} messages and events. Time runs downwards and is not to scale. A lane is dashed \
+             while its node loads its logs, and interrupted while the node is down. ✕ marks a message that never arrived.",
             chosen.len(),
             self.happenings.len()
         );

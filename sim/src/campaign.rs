@@ -14,6 +14,7 @@ use crate::coverage::Coverage;
 use crate::failover::Failovers;
 use crate::faults::TABLE;
 use crate::hash::Digest;
+use crate::ledger::RecordCounts;
 use crate::run::{Options, Outcome, run};
 
 use rows::Row;
@@ -89,6 +90,10 @@ pub struct Summary {
     pub simulated_ms: u64,
     /// Records acknowledged, and records sent.
     pub records: (u64, u64),
+    /// Sent, acknowledged and lost records of all runs.
+    pub counts: RecordCounts,
+    /// The commits that wrote the files from which runs were read. Empty if all runs were done by this program.
+    pub commits: BTreeSet<String>,
     /// Seeds that broke a promise.
     pub failures: BTreeMap<u64, Failure>,
     /// Seeds in which nothing was committed, read or compared: they have kept no promise, and broken none.
@@ -114,6 +119,7 @@ impl Summary {
         self.simulated_ms += outcome.simulated.as_ms();
         self.records.0 += outcome.records.0;
         self.records.1 += outcome.records.1;
+        self.counts.merge(outcome.counts);
         self.coverage.merge(&outcome.coverage);
         self.failovers.merge(&outcome.failovers);
         self.strikes.resize(TABLE.len(), 0);
@@ -135,6 +141,14 @@ impl Summary {
             self.failures.insert(outcome.seed, failure);
         } else if outcome.is_empty() {
             self.empty.insert(outcome.seed);
+        }
+    }
+
+    /// The commit that did the runs; several are separated by commas.
+    pub fn commit(&self) -> Option<String> {
+        match self.commits.is_empty() {
+            true => crate::commit::get().map(str::to_owned),
+            false => Some(self.commits.iter().map(String::as_str).collect::<Vec<_>>().join(",")),
         }
     }
 

@@ -1,11 +1,17 @@
 //! Inputs and effects in words, one line each, for traces.
 
+mod events;
+mod plain;
+
 use klamm_core::disk::{DiskError, DiskOp, DiskStep};
 use klamm_core::edge::{Channel, Effect, Input};
 use klamm_core::event::Event;
 use klamm_core::types::{BrokerId, TopicPartition};
 
 use crate::world::Machine;
+
+pub(crate) use events::{halt, sentence};
+pub(crate) use plain::plain;
 
 /// What a machine is called, by the id that brokers know it by.
 pub(crate) fn name_of(machines: &[Machine], id: BrokerId) -> String {
@@ -22,30 +28,30 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::Request(id, request) => {
             let header = &request.header;
             format!(
-                "c{} asks {} v{} #{} ({})",
+                "c{} requests {} v{} #{} ({})",
                 id.0,
                 header.api_key.name(),
                 header.api_version,
                 header.correlation_id,
-                header.client_id.as_deref().unwrap_or("nobody")
+                header.client_id.as_deref().unwrap_or("no client id")
             )
         }
         Input::Closed(id) => format!("c{} closed", id.0),
         Input::Answered(to, id, response) => {
-            format!("{} is answered {} #{id}", channel(to), response.api_key().name())
+            format!("{} responds to {} #{id}", channel(to), response.api_key().name())
         }
         Input::Disconnected(to, through) => {
-            format!("{} is cut, up to #{through}", channel(to))
+            format!("{} is disconnected, up to #{through}", channel(to))
         }
-        Input::Disk(op, Ok(_)) => format!("done: {:?}", op.owner),
+        Input::Disk(op, Ok(_)) => format!("done: {}", plain(&op.owner)),
         Input::Disk(op, Err(DiskError { step, kind })) => {
-            format!("FAILED at step {step} with {kind:?}: {}", disk(op))
+            format!("FAILED at step {step} with {kind}: {}", disk(op), kind = plain(&kind))
         }
-        Input::Job(job, _) => format!("computed: {job:?}"),
+        Input::Job(job, _) => format!("computed: {}", plain(&job)),
         Input::Wake => "wakes".to_owned(),
         Input::Shutdown => "is asked to stop".to_owned(),
         Input::Certified(id, name) => format!("c{} shows a certificate of {name}", id.0),
-        Input::Worked(id, time) => format!("a request of c{} has taken {time:?}", id.0),
+        Input::Worked(id, time) => format!("a request of c{} has taken {time}", id.0, time = plain(&time)),
         Input::Negotiated(ticket, Ok(_)) => format!("Kerberos goes on with c{}", ticket.connection.0),
         Input::Negotiated(ticket, Err(reason)) => {
             format!("Kerberos refuses c{}: {reason}", ticket.connection.0)
@@ -53,7 +59,9 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::StoresChecked(ticket, _) => {
             format!("the stores named by c{} were checked", ticket.connection.0)
         }
-        Input::TokenChecked(ticket, checked) => format!("the token of c{}: {checked:?}", ticket.connection.0),
+        Input::TokenChecked(ticket, checked) => {
+            format!("the token of c{}: {checked}", ticket.connection.0, checked = plain(&checked))
+        }
         Input::Survey(_, partitions) => format!("is asked where {} logs end", partitions.len()),
         Input::DescribeQuorum => "requests the state of the quorum".into(),
         Input::PingBrokers => "pings the other brokers".into(),
@@ -66,32 +74,51 @@ pub(crate) fn effect(effect: &Effect, machines: &[Machine]) -> String {
     match effect {
         Effect::Reply(id, reply) => {
             let key = reply.api_key.name();
-            let silence = if reply.body.is_none() { " with silence" } else { "" };
-            format!("c{} is answered {key} #{}{silence}{}", id.0, reply.correlation_id, errors(reply))
+            let silence = if reply.body.is_none() { " (no response is sent)" } else { "" };
+            format!("responds to c{}: {key} #{}{silence}{}", id.0, reply.correlation_id, errors(reply))
         }
-        Effect::Close(id, reason) => format!("closes c{}: {reason:?}", id.0),
+        Effect::Close(id, reason) => format!("closes c{}: {reason}", id.0, reason = plain(&reason)),
         Effect::Send(to, _, request) => {
             let header = &request.header;
-            format!("asks {} {} #{}", channel(to), header.api_key.name(), header.correlation_id)
+            format!("sends to {}: {} #{}", channel(to), header.api_key.name(), header.correlation_id)
         }
-        Effect::Disconnect(to) => format!("gives up {}", channel(to)),
-        Effect::Admit(id, admission) => format!("c{} may send: {admission:?}", id.0),
+        Effect::Disconnect(to) => format!("disconnects from {}", channel(to)),
+        Effect::Admit(id, admission) => {
+            format!("c{} may send: {admission}", id.0, admission = plain(&admission))
+        }
         Effect::Disk(op) => format!("disk: {}", disk(op)),
         Effect::Job(_) => "computes".to_owned(),
-        Effect::Observe(event) => format!("{event:?}"),
-        Effect::Halt(reason) => format!("halts: {reason:?}"),
         Effect::CheckStores(ticket, _) => format!("checks the stores named by c{}", ticket.connection.0),
+        Effect::Observe(event) => {
+            let partition = partition_of(event).map_or(String::new(), |name| format!("{name} "));
+            format!("{partition}{}", sentence(event, |id| name_of(machines, id)))
+        }
+        Effect::Halt(reason) => halt(reason),
         Effect::ExchangeStores(listener, _) => format!("opens the stores of listener {listener} anew"),
         Effect::MeasureWork(is_wanted) => format!("wants to know how long requests take: {is_wanted}"),
         Effect::Negotiate(ticket, ..) => format!("asks Kerberos about c{}", ticket.connection.0),
         Effect::CheckToken(ticket, ..) => format!("checks the token of c{}", ticket.connection.0),
         Effect::Surveyed(_, ends) => format!("says where {} logs end", ends.len()),
-        Effect::SetLogLevel(logger, level) => format!("sets {logger} to {level:?}"),
+        Effect::SetLogLevel(logger, level) => format!("sets {logger} to {}", plain(&level)),
     }
 }
 
-/// An observation in words, if it is about what a node or a replica has become. `None` for what happens all the time. `name` says what
-/// a broker is called.
+/// Whether an observation is too frequent for a trace of state changes.
+pub(crate) fn is_frequent(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::HighWatermark { .. }
+            | Event::SegmentRolled { .. }
+            | Event::LogScrubbed { .. }
+            | Event::ScrubCompleted { .. }
+            | Event::InternalTopicRefused { .. }
+            | Event::RequestFailed { .. }
+            | Event::MetadataSnapshot { .. }
+    )
+}
+
+/// An observation as scenario files quote it in `says`. These words are never shown, and must not change: [`sentence`] has those for
+/// readers. `None` if it is frequent. `name` says what a broker is called.
 pub(crate) fn change(event: &Event, name: impl Fn(BrokerId) -> String) -> Option<String> {
     Some(match event {
         Event::Starting { clean: true } => "begins to load, after an orderly stop".to_owned(),
@@ -122,13 +149,7 @@ pub(crate) fn change(event: &Event, name: impl Fn(BrokerId) -> String) -> Option
         Event::JoinedIsr { partition, replica, leader_epoch, .. } => {
             format!("takes {} into the ISR of {partition} in epoch {leader_epoch}", name(*replica))
         }
-        Event::HighWatermark { .. }
-        | Event::SegmentRolled { .. }
-        | Event::LogScrubbed { .. }
-        | Event::ScrubCompleted { .. }
-        | Event::InternalTopicRefused { .. }
-        | Event::RequestFailed { .. }
-        | Event::MetadataSnapshot { .. } => return None,
+        other if is_frequent(other) => return None,
         other => format!("{other:?}"),
     })
 }
@@ -152,7 +173,7 @@ pub(crate) fn partition_of(event: &Event) -> Option<&TopicPartition> {
 }
 
 fn channel(channel: &Channel, machines: &[Machine]) -> String {
-    format!("{} ({:?})", name_of(machines, channel.node), channel.purpose)
+    format!("{} ({})", name_of(machines, channel.node), plain(&channel.purpose))
 }
 
 /// The error codes in a produce or fetch answer, which is what one looks for first.
@@ -198,23 +219,25 @@ fn errors(reply: &klamm_core::edge::Reply) -> String {
 
 fn disk(op: &DiskOp) -> String {
     let steps: Vec<String> = op.steps.iter().map(step).collect();
-    format!("{:?}: {}", op.owner, steps.join("; "))
+    format!("{}: {}", plain(&op.owner), steps.join("; "))
 }
 
 fn step(step: &DiskStep) -> String {
     match step {
-        DiskStep::List { path } => format!("list {path:?}"),
-        DiskStep::CreateDir { path } => format!("mkdir {path:?}"),
-        DiskStep::Read { path, position, length } => format!("read {path:?} at {position} up to {length}"),
+        DiskStep::List { path } => format!("list {}", plain(&path)),
+        DiskStep::CreateDir { path } => format!("mkdir {}", plain(&path)),
+        DiskStep::Read { path, position, length } => {
+            format!("read {} at {position} up to {length}", plain(&path))
+        }
         DiskStep::Write { path, position, data } => {
             let bytes: usize = data.iter().map(bytes::Bytes::len).sum();
-            format!("write {path:?} at {position}, {bytes} bytes")
+            format!("write {} at {position}, {bytes} bytes", plain(&path))
         }
-        DiskStep::Truncate { path, length } => format!("truncate {path:?} to {length}"),
-        DiskStep::Sync { path } => format!("sync {path:?}"),
-        DiskStep::SyncDir { path } => format!("sync directory {path:?}"),
-        DiskStep::Rename { from, to } => format!("rename {from:?} to {to:?}"),
-        DiskStep::Remove { path } => format!("remove {path:?}"),
-        DiskStep::RemoveDir { path } => format!("remove directory {path:?}"),
+        DiskStep::Truncate { path, length } => format!("truncate {} to {length}", plain(&path)),
+        DiskStep::Sync { path } => format!("sync {}", plain(&path)),
+        DiskStep::SyncDir { path } => format!("sync directory {}", plain(&path)),
+        DiskStep::Rename { from, to } => format!("rename {} to {}", plain(&from), plain(&to)),
+        DiskStep::Remove { path } => format!("remove {}", plain(&path)),
+        DiskStep::RemoveDir { path } => format!("remove directory {}", plain(&path)),
     }
 }

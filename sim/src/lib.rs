@@ -12,6 +12,7 @@ pub mod checkers;
 pub mod chronicle;
 pub mod clients;
 pub mod clock;
+pub mod commit;
 pub mod coverage;
 mod describe;
 pub mod disk;

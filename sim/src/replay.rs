@@ -33,6 +33,9 @@ pub struct Recorded {
 pub fn write(outcome: &Outcome, options: &Options) -> String {
     let mut text = format!("{FIRST_LINE}\n");
     let _ = writeln!(text, "version {}", env!("CARGO_PKG_VERSION"));
+    if let Some(commit) = crate::commit::get() {
+        let _ = writeln!(text, "commit {commit}");
+    }
     let _ = writeln!(text, "seed {}", outcome.seed);
     if let Some(flaw) = options.flaw {
         let _ = writeln!(text, "flaw {}", flaw.slug());
@@ -74,6 +77,7 @@ pub fn read(text: &str) -> Result<Recorded, String> {
         let wrong = || format!("line {}: {value:?} is no {key}", index + 1);
         match key {
             "version" => value.clone_into(&mut version),
+            "commit" => version = format!("{version} (commit {value})"),
             "seed" => seed = Some(value.parse().map_err(|_| wrong())?),
             "flaw" => options.flaw = Some(Flaw::from_slug(value).ok_or_else(wrong)?),
             "machines" => options.size = Size::parse(value).ok_or_else(wrong)?,
@@ -130,6 +134,8 @@ mod tests {
             excused: crate::ledger::Tally::default(),
             failovers: crate::failover::Failovers::default(),
             excused_before: crate::ledger::Tally::default(),
+            counts: crate::ledger::RecordCounts::default(),
+            start_up: (Time(0), 0),
             near: Vec::new(),
             trace: None,
         };

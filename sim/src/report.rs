@@ -8,7 +8,7 @@ use core::fmt::Write as _;
 use crate::campaign::{CampaignOptions, Failure, Summary};
 use crate::coverage::Point;
 use crate::faults::TABLE;
-use crate::run::Options;
+use crate::run::{AUDIT_POWER_LOSS, Options};
 use crate::swarm::{SWARM, Size};
 
 /// A campaign from which "never reached" means something.
@@ -50,16 +50,18 @@ impl Report<'_> {
     /// The outcome in one sentence.
     pub fn verdict(&self) -> String {
         let runs = self.summary.runs.len();
+        let lossy = match self.summary.rows.values().filter(|row| row.counts.has_loss()).count() {
+            0 => String::new(),
+            lossy => format!(", {lossy} of them with allowed data loss"),
+        };
         match self.summary.failures.len() {
             0 => match self.summary.empty.len() {
-                0 => format!("all {runs} runs kept every promise"),
+                0 => format!("no violation in {runs} runs{lossy}"),
                 empty => format!(
-                    "{} of {runs} runs kept every promise; in {empty} nothing was committed, read or compared",
-                    runs - empty
+                    "no violation in {runs} runs{lossy}; in {empty} nothing was committed, read or compared"
                 ),
             },
-            1 => format!("1 of {runs} runs broke a promise"),
-            count => format!("{count} of {runs} runs broke a promise"),
+            count => format!("{count} of {runs} runs found a violation"),
         }
     }
 
@@ -100,7 +102,7 @@ impl Report<'_> {
             ("flaw", self.options.run.flaw.map_or("none".to_owned(), |flaw| flaw.slug().to_owned())),
             ("events", format!("{}{}", summary.events, speed(summary.events, ""))),
             ("simulated", format!("{seconds} s{}", speed(seconds, " s"))),
-            ("records", format!("{} acknowledged of {} sent", summary.records.0, summary.records.1)),
+            ("records", summary.counts.to_string()),
         ];
         if self.wall_ms > 0 {
             let (seconds, milliseconds) = (self.wall_ms / 1000, self.wall_ms % 1000);
@@ -109,6 +111,7 @@ impl Report<'_> {
             let tenths = summary.runs.len() as u64 * 10_000 / self.wall_ms;
             figures.push(("speed", format!("{}.{} runs/s", tenths / 10, tenths % 10)));
         }
+        figures.extend(summary.commit().map(|commit| ("commit", commit)));
         figures.push(("digest", summary.digest().to_string()));
         figures
     }
@@ -177,6 +180,8 @@ impl Report<'_> {
             summary.records.1,
             summary.digest(),
         );
+        let commit = summary.commit().map_or("null".to_owned(), |commit| quoted(&commit));
+        let _ = write!(json, ",\"commit\":{commit},\"records\":{}", summary.counts.json());
         let failures = summary.failures.values().map(|failure| {
             format!(
                 "{{\"seed\":{},\"check\":\"{}\",\"object\":{},\"sentence\":{},\"time\":\"{}\",\"digest\":\"{}\",\"again\":{}}}",
@@ -225,8 +230,11 @@ fn how(options: &Options) -> String {
         true => ("only", left),
         false => ("without", options.without.iter().map(String::as_str).collect()),
     };
-    for name in names {
+    for name in names.into_iter().filter(|name| *name != AUDIT_POWER_LOSS) {
         let _ = write!(line, " --{option} {name}");
+    }
+    if is_out(AUDIT_POWER_LOSS) {
+        line.push_str(" --no-audit-power-loss");
     }
     for wanted in &options.wanted {
         let _ = write!(line, " --strike '{wanted}'");

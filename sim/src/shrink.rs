@@ -8,6 +8,9 @@
 //! What never comes to rest is waited for a minute, again and again. So a smaller run may wait for less, if it does not come to
 //! rest within the minute, either.
 //!
+//! A run is easier to read if its faults hit a running cluster. After the first candidates, such a run is preferred even if it is up to
+//! twice as long, and is then only replaced by another one of its kind. A bug that needs a fault during start-up keeps that fault.
+//!
 //! A run that is to show a flaw has to keep every promise without it.
 
 mod less;
@@ -30,6 +33,9 @@ const MISSES_MAX: u64 = 2_000;
 
 /// The whole ends when so many searches by chance, one behind the other, have found nothing smaller.
 const FRUITLESS_MAX: u32 = 5;
+
+/// After this many runs, those without a fault during start-up are preferred. The first ones gain the most, and take any luck.
+const RUNNING_FROM: u64 = 200;
 
 /// So many runs are drawn at once for each thread.
 const DRAWN: usize = 4;
@@ -67,6 +73,8 @@ pub struct Shrunk {
     pub outcome: Outcome,
     /// Events and simulated milliseconds of the run it began with.
     pub before: (u64, u64),
+    /// How many of these events belong to start-up.
+    pub start_up_before: u64,
     /// Strikes of faults in it.
     pub strikes_before: usize,
     /// Runs that were tried.
@@ -88,7 +96,7 @@ struct Found {
 }
 
 struct Search<'a> {
-    /// Each smaller than the one before.
+    /// Each smaller than the one before, except the first that starts from a running cluster.
     found: Vec<Found>,
     target: Target,
     /// Runs that are tried at the same time.
@@ -111,7 +119,7 @@ pub fn shrink(
     let outcome = run(seed, &options);
     let target = Target { failure: outcome.failure.clone()?, is_explained: options.flaw.is_some() };
     let before = (outcome.events, outcome.simulated.as_ms());
-    let strikes_before = outcome.decisions.len();
+    let (strikes_before, start_up_before) = (outcome.decisions.len(), outcome.start_up.1);
     let found = vec![Found { seed, options, outcome }];
     let mut search = Search { found, target, jobs, runs: 1, before: before.0, go_on, ended: false };
     search.lose_patience();
@@ -126,7 +134,7 @@ pub fn shrink(
     }
     let runs = search.runs;
     let Found { options, outcome, .. } = search.found.pop().expect("the first one, at least");
-    Some(Shrunk { seed, options, outcome, before, strikes_before, runs })
+    Some(Shrunk { seed, options, outcome, before, start_up_before, strikes_before, runs })
 }
 
 impl Search<'_> {
@@ -140,13 +148,25 @@ impl Search<'_> {
         self.best().outcome.events
     }
 
+    fn prefers_running(&self) -> bool {
+        self.runs > RUNNING_FROM
+    }
+
     /// Runs some, and keeps the smallest that fails in the same way within so many events. Returns how many all had together.
     fn try_some(&mut self, some: Vec<(u64, Options)>, events_max: u64) -> u64 {
         self.runs += some.len() as u64;
         // What comes after the chaos is most of a small run. Who does not need it goes on without.
         let best = self.best();
         let in_chaos = best.outcome.simulated < best.options.plan(best.seed).chaos_ends();
-        let (found, events) = self.target.smallest_alike(&some, events_max, in_chaos, self.jobs);
+        let (prefers_running, is_running) =
+            (self.prefers_running(), best.outcome.starts_from_running_cluster());
+        let accepts = |outcome: &Outcome| {
+            !prefers_running
+                || outcome.starts_from_running_cluster()
+                || (!is_running && outcome.events <= events_max)
+        };
+        let limit = if prefers_running && !is_running { 2 * events_max } else { events_max };
+        let (found, events) = self.target.smallest_alike(&some, limit, &accepts, in_chaos, self.jobs);
         if let Some((place, outcome)) = found {
             let (seed, options) = some[place].clone();
             self.found.push(Found { seed, options, outcome });
@@ -186,7 +206,11 @@ impl Search<'_> {
                 options.cuts.patience_ms = best.options.cuts.patience_ms;
                 (from.seed, options)
             };
-            let some: Vec<_> = (0..DRAWN * self.jobs).map(|_| draw()).collect();
+            let mut some: Vec<_> = (0..DRAWN * self.jobs).map(|_| draw()).collect();
+            if self.prefers_running() {
+                let every = if self.best().outcome.starts_from_running_cluster() { 1 } else { 2 };
+                some.iter_mut().step_by(every).for_each(|(_, options)| options.cuts.start_up_faults = true);
+            }
             spent += self.try_some(some, events);
             if self.events() < events {
                 spent = 0;

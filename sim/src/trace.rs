@@ -5,6 +5,7 @@ mod typed;
 use core::fmt::Write as _;
 use std::collections::VecDeque;
 
+use klamm_core::event::Event;
 use klamm_core::types::{LeaderEpoch, Offset};
 
 use crate::chronicle::Chronicle;
@@ -64,6 +65,8 @@ pub struct Line {
     pub state: Option<ReplicaState>,
     /// In words.
     pub text: String,
+    /// The observation that the line describes, if it describes one.
+    pub event: Option<Box<Event>>,
 }
 
 /// The lines of a run; the oldest go when there are too many.
@@ -90,12 +93,19 @@ impl Trace {
 
     /// Adds a line about the world, or about one node.
     pub fn line(&mut self, time: Time, node: Option<NodeId>, text: String) {
-        self.push(Line { time, node, state: None, text });
+        self.push(Line { time, node, state: None, text, event: None });
     }
 
     /// Adds a line about a replica.
     pub fn state(&mut self, time: Time, node: NodeId, state: ReplicaState, text: String) {
-        self.push(Line { time, node: Some(node), state: Some(state), text });
+        self.push(Line { time, node: Some(node), state: Some(state), text, event: None });
+    }
+
+    /// Attaches an observation to the line that was just added for it.
+    pub(crate) fn attach(&mut self, event: &Event) {
+        if let Some(line) = self.lines.back_mut() {
+            line.event = Some(Box::new(event.clone()));
+        }
     }
 
     /// Its lines, which are not in it any more.
@@ -119,6 +129,20 @@ impl Trace {
     /// Whether it holds changes of state.
     pub(crate) fn has_states(&self) -> bool {
         matches!(self.detail, Detail::States | Detail::Film)
+    }
+
+    /// The legend and the column headings that belong above [`Self::render`].
+    pub fn heading(&self) -> String {
+        let markers = "# ** fault or phase, -- scenario step, == outcome of a record, !! violation";
+        if self.detail == Detail::All {
+            let legend = "# <- input of a node, -> its effect, c7: connection 7, #3: correlation id 3";
+            return format!("{legend}\n{markers}\n{:>14}  NODE EVENT\n", "TIME");
+        }
+        let legend =
+            "# L3: leader in epoch 3, F3: follower in epoch 3, hw: high watermark, end: log end offset";
+        let columns =
+            format!("{:>14} NODE {:<22} ROLE  {:<10} {:<11} EVENT", "TIME", "PARTITION", "HW", "END");
+        format!("{legend}\n{markers}\n{columns}\n")
     }
 
     /// The whole trace as text: time, node, partition, role with epoch, high watermark and end of the log, and what
@@ -162,7 +186,7 @@ impl Trace {
                     state.end
                 );
             }
-            if let Some(event) = typed::event(&line.text) {
+            if let Some(event) = line.event.as_ref().and_then(|event| typed::event(&format!("{event:?}"))) {
                 let _ = write!(json, ",\"event\":{event}");
             }
             let _ = writeln!(json, ",\"text\":{}}}", quoted(&line.text));

@@ -104,25 +104,25 @@ impl Moment {
         let mut text = format!("event {} at {}\n\n", self.world.events(), self.world.now());
         for (node, machine) in self.world.machines.iter().enumerate() {
             let what = match (machine.is_running(), machine.is_ready(), machine.is_held(self.world.now())) {
-                (true, _, true) => "stands still or is busy",
-                (true, true, _) => "serves",
-                (true, false, _) => "loads",
+                (true, _, true) => "is paused or busy",
+                (true, true, _) => "is online",
+                (true, false, _) => "is loading its logs",
                 (false, ..) if machine.has_power => "is down",
                 (false, ..) => "has no power",
             };
-            let _ = writeln!(text, "n{node}  {what}, life {}", machine.life);
+            let _ = writeln!(text, "n{node}  {what} (start number {})", machine.life);
         }
         text.push('\n');
         for truth in self.world.replicas.partitions() {
             let _ = writeln!(text, "{}: committed below {}", truth.name, truth.committed_end);
             for (node, log) in truth.logs() {
                 let role = match log.leads {
-                    Some(epoch) => format!("leads in epoch {epoch}"),
-                    None => format!("follows in epoch {}", log.epoch),
+                    Some(epoch) => format!("leader in epoch {epoch}"),
+                    None => format!("follower in epoch {}", log.epoch),
                 };
                 let _ = writeln!(
                     text,
-                    "  n{node}  [{}, {})  synced below {}  high watermark {}  {role}",
+                    "  n{node}  offsets [{}, {})  synced below {}  high watermark {}  {role}",
                     log.start, log.end, log.synced_end, log.high_watermark
                 );
             }

@@ -9,21 +9,21 @@ use clap::{Args, Subcommand};
 use klamm_core::flaw::Flaw;
 use klamm_reports::Again;
 use klamm_sim::checkers::Check;
-use klamm_sim::faults::{Mix, nanos};
-use klamm_sim::ledger::Excuse;
+use klamm_sim::faults::{Mix, duration, nanos};
 use klamm_sim::run::Outcome as RunOutcome;
 use klamm_sim::scenario::{Scenario, Staging, all, compare, find, parse, play_as};
 use klamm_sim::trace::{Detail, Trace};
 use klamm_sim::travel::travel_as;
 
 use super::sim::exports::Exports;
+use super::sim::results::{self, print_trace, trace_text};
 use super::sim::strikes::Strikes;
 use super::sim::travel::{Look, strike, struck, tell_parting};
-use super::sim::{detail, flaw, make_report_directory, print_trace, save, say_page};
+use super::sim::{detail, flaw, make_report_directory, save, say_page};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
-use crate::pages::run::{Subject, page, records};
-use crate::render::{counted, print_line, print_text};
+use crate::pages::run::{Subject, page};
+use crate::render::{print_line, print_text};
 use crate::text;
 
 /// Changes that are told where a story ends before its time.
@@ -45,10 +45,10 @@ historic mistake, put back with --flaw, must be noticed). The language: docs/sce
   klamm scenario run my.scenario --seeds 100 --vary 200ms    a hundred times, never quite the same
 
 Exit codes of run:
-  0  every promise was kept
-  1  every promise was kept, and the file expects otherwise
+  0  no violation; records may have been lost where the settings allow it
+  1  no violation, but the file expects another result
   2  the file cannot be read
-  3  a promise was broken")]
+  3  a violation was found")]
 pub struct ScenarioCommand {
     #[command(subcommand)]
     command: Command,
@@ -94,13 +94,16 @@ struct Run {
     /// Lets a time pass before each step that the seed draws, up to this
     #[arg(long, value_name = "TIME", value_parser = time)]
     vary: Option<u64>,
+    /// Skips the final audit's power loss of all nodes, and the second read after it
+    #[arg(long)]
+    no_audit_power_loss: bool,
     #[command(flatten)]
     strikes: Strikes,
     #[command(flatten)]
     exports: Exports,
     #[command(flatten)]
     look: Look,
-    /// Leaves out the step in a line of the file, or a strike of a fault as in crash.2, and says where the run goes another way
+    /// Leaves out the step in a line of the file, or a strike of a fault as in crash.2, and compares both runs
     #[arg(long, value_name = "LINE|FAULT.TURN", value_parser = but, help_heading = "Travel",
           conflicts_with_all = ["at", "trace", "report"])]
     but: Option<But>,
@@ -218,6 +221,10 @@ impl Run {
         } else if let Some(trace) = outcome.trace.take() {
             print_text(&told(&scenario, &trace));
         }
+        if !context.is_json() && results::needs_explanation(&outcome) {
+            let filming = Staging { trace: Some(Detail::Film), ..staging.clone() };
+            results::print_explanation(&play_as(&scenario, self.seed, &filming));
+        }
         if let Some(directory) = &self.report {
             self.save(directory, &scenario, &staging, &outcome, &compared)?;
             say_page(directory);
@@ -255,7 +262,8 @@ impl Run {
             return Err(Failure::new(Exit::Usage, "a fault cannot strike in this scenario", why));
         }
         let vary = self.vary.unwrap_or(0);
-        Ok(Staging { flaw: self.flaw, vary, wanted, ..Staging::default() })
+        let skips_audit_power_loss = self.no_audit_power_loss;
+        Ok(Staging { flaw: self.flaw, vary, wanted, skips_audit_power_loss, ..Staging::default() })
     }
 
     /// Plays it with and without something.
@@ -288,10 +296,11 @@ impl Run {
     /// The line that plays it again.
     fn line(&self) -> String {
         let flaw = self.flaw.map(|flaw| format!(" --flaw {}", flaw.slug())).unwrap_or_default();
-        let vary = self.vary.map(|vary| format!(" --vary {vary}ns")).unwrap_or_default();
+        let vary = self.vary.map(|vary| format!(" --vary {}", duration(vary))).unwrap_or_default();
         let strikes: String =
             self.strikes.wanted().iter().map(|wanted| format!(" --strike '{wanted}'")).collect();
-        format!("klamm scenario run {} --seed {}{flaw}{vary}{strikes}", self.name, self.seed)
+        let audit = if self.no_audit_power_loss { " --no-audit-power-loss" } else { "" };
+        format!("klamm scenario run {} --seed {}{flaw}{vary}{strikes}{audit}", self.name, self.seed)
     }
 
     fn save(
@@ -310,7 +319,7 @@ impl Run {
         let (detailed, filmed) = (in_detail(Detail::All), in_detail(Detail::Film));
         save(&directory.join("index.html"), &page(self.subject(scenario), &filmed))?;
         for (name, outcome) in [("states.trace", filmed), ("all.trace", detailed)] {
-            save(&directory.join(name), &outcome.trace.map(|trace| trace.render()).unwrap_or_default())?;
+            save(&directory.join(name), &trace_text(&outcome))?;
         }
         Ok(())
     }
@@ -319,16 +328,16 @@ impl Run {
     fn subject(&self, scenario: &Scenario) -> Subject {
         let line = self.line();
         Subject {
-            name: format!("\u{201c}{}\u{201d}", scenario.title),
-            lead: Some(scenario.teaches.clone()),
-            again: vec![Again { purpose: "The same run again".to_owned(), line }],
-            notes: vec![("The scenario".to_owned(), scenario.text.clone())],
+            name: format!("Scenario {}, seed {}", scenario.name, self.seed),
+            lead: Some(format!("{}\n\n{}", scenario.title, indented(&scenario.teaches))),
+            again: vec![Again { purpose: "Repeat the run".to_owned(), line }],
+            notes: vec![("Scenario file".to_owned(), scenario.text.clone())],
         }
     }
 }
 
 /// What stands above the records of a story.
-const RECORDS: &str = "What became of the records:";
+const RECORDS: &str = "Records:";
 
 /// The lesson, each step with its time, and what became of the records; where a step did not come true, what happened before.
 fn told(scenario: &Scenario, trace: &Trace) -> String {
@@ -378,41 +387,16 @@ fn indented(text: &str) -> String {
     lines.join("\n")
 }
 
-/// What became of the records, in words.
-fn fates(outcome: &RunOutcome) -> String {
-    let (acknowledged, sent) = records(outcome);
-    let lost: Vec<String> = Excuse::ALL
-        .iter()
-        .map(|excuse| (outcome.excused.count(*excuse), excuse.slug()))
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, slug)| format!("{count} of them lost, as the contract allows ({slug})"))
-        .collect();
-    let lost = if lost.is_empty() { "none of them lost".to_owned() } else { lost.join(", ") };
-    match acknowledged {
-        0 => format!("{} sent, none acknowledged", counted(sent, "record")),
-        _ => format!("{} sent, {acknowledged} acknowledged, {lost}", counted(sent, "record")),
-    }
-}
-
 fn sentence(scenario: &Scenario, outcome: &RunOutcome, compared: &Result<(), String>) -> String {
-    let kept = match &outcome.failure {
-        None => "every promise kept".to_owned(),
-        Some(violation) if violation.check == Check::Script => "the story did not come true".to_owned(),
-        Some(violation) => format!("a promise is broken: {violation}"),
+    let verdict = match &outcome.failure {
+        Some(violation) if violation.check != Check::Script => format!("violation {violation}"),
+        _ => results::verdict(outcome).to_owned(),
     };
     let expected = match compared {
         Ok(()) => "as expected".to_owned(),
         Err(sentence) => format!("not as expected: {sentence}"),
     };
-    format!(
-        "{}, seed {}: {kept} ({expected}); {}; {} events, {} simulated, digest {}",
-        scenario.name,
-        outcome.seed,
-        fates(outcome),
-        outcome.events,
-        outcome.simulated,
-        outcome.digest
-    )
+    format!("{}, seed {}: {verdict} ({expected}); {}", scenario.name, outcome.seed, results::figures(outcome))
 }
 
 fn print_outcome(

@@ -3,6 +3,7 @@
 pub(super) mod exports;
 mod files;
 mod merge;
+pub(super) mod results;
 mod score;
 mod search;
 mod shrink;
@@ -23,7 +24,7 @@ use klamm_sim::campaign::rows::{Merged, Row, heading, write};
 use klamm_sim::campaign::{CampaignOptions, Shard, go_on};
 use klamm_sim::hash::Digest;
 use klamm_sim::report::Report;
-use klamm_sim::run::{Options, Outcome as RunOutcome, run};
+use klamm_sim::run::{AUDIT_POWER_LOSS, Options, Outcome as RunOutcome, run};
 use klamm_sim::swarm::{MachinePlan, SWARM, Size};
 use klamm_sim::trace::Detail;
 use klamm_sim::{faults, replay};
@@ -31,6 +32,7 @@ use serde_json::{Value, json};
 
 use self::exports::Exports;
 use self::files::Rows;
+use self::results::print_trace;
 use self::shrink::Budget;
 use self::strikes::Strikes;
 use self::unnamed::Unnamed;
@@ -38,7 +40,6 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
 use crate::pages::campaign::{Extras, page};
-use crate::pages::run::records;
 use crate::render::{print_json, print_line, print_text, progress_bar};
 use crate::text;
 
@@ -88,6 +89,9 @@ struct HowToRun {
     /// Leaves out all faults but this one; may be given several times
     #[arg(long, value_name = "FAULT", value_parser = fault, conflicts_with = "without")]
     only: Vec<String>,
+    /// Skips the final audit's power loss of all nodes, and the second read after it
+    #[arg(long)]
+    no_audit_power_loss: bool,
     #[command(flatten)]
     strikes: Strikes,
 }
@@ -213,11 +217,13 @@ fn names() -> String {
 
 impl HowToRun {
     fn options(&self, trace: Option<Detail>) -> Options {
+        let mut without = self.left_out();
+        without.extend(self.no_audit_power_loss.then(|| AUDIT_POWER_LOSS.to_owned()));
         Options {
             flaw: self.flaw,
             size: self.machines,
             trace,
-            without: self.left_out(),
+            without,
             wanted: self.strikes.wanted(),
             ..Options::default()
         }
@@ -318,7 +324,7 @@ impl Run {
         self.exports.write(&self.how.line(self.seed), |trace, goes_on| {
             run(self.seed, &Options { trace, goes_on, ..options.clone() })
         })?;
-        print_outcome(&outcome, context);
+        print_outcome(&outcome, &options, context);
         verdict(&outcome)
     }
 }
@@ -336,7 +342,7 @@ impl Replay {
         self.exports.write(&format!("klamm sim replay {}", self.what), |trace, goes_on| {
             run(seed, &Options { trace, goes_on, ..options.clone() })
         })?;
-        print_outcome(&outcome, context);
+        print_outcome(&outcome, &options, context);
         if outcome.digest != digest {
             let why = format!(
                 "the run ends with digest {} and was recorded with {digest} by version {version}",
@@ -460,10 +466,10 @@ fn print_report(report: &Report<'_>, directory: Option<&Path>, context: &Context
         wall_ms => format!(", in {:.1} s", wall_ms as f64 / 1000.0),
     };
     print_line(&format!(
-        "{}: {} events, {seconds} simulated seconds, {} records acknowledged{wall}",
+        "{}: {} events, {seconds} simulated seconds{wall}\n{}",
         report.verdict(),
         report.summary.events,
-        report.summary.records.0,
+        report.summary.counts,
     ));
     for failure in report.summary.failures.values() {
         print_line(&format!("\nseed {}: {}", failure.seed, failure.violation));
@@ -518,44 +524,34 @@ pub(super) fn save(file: &Path, text: &str) -> Outcome {
         .map_err(|error| Failure::new(Exit::Failure, format!("cannot write {}", file.display()), error))
 }
 
-pub(super) fn print_trace(outcome: &RunOutcome, context: &Context) {
-    if let Some(trace) = &outcome.trace {
-        print_text(&if context.is_json() { trace.json() } else { trace.render() });
-    }
-}
-
-/// How much has happened in a run, in words.
-pub(super) fn figures(outcome: &RunOutcome) -> String {
-    let (acknowledged, sent) = records(outcome);
-    let RunOutcome { events, simulated, .. } = outcome;
-    format!("{events} events, {simulated} simulated, {acknowledged} of {sent} records acknowledged")
-}
-
-fn print_outcome(outcome: &RunOutcome, context: &Context) {
-    let holds = outcome.failure.is_none();
+fn print_outcome(outcome: &RunOutcome, options: &Options, context: &Context) {
     if context.is_json() {
-        let failure = outcome.failure.as_ref().map_or("null".to_owned(), |violation| {
-            format!(
-                "\"{}\"",
-                violation.to_string().replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
-            )
+        let row = json!({
+            "seed": outcome.seed,
+            "holds": outcome.failure.is_none(),
+            "digest": outcome.digest.to_string(),
+            "events": outcome.events,
+            "simulated_ms": outcome.simulated.as_ms(),
+            "failure": outcome.failure.as_ref().map(ToString::to_string),
+            "empty": outcome.is_empty(),
+            "start_up_events": outcome.start_up.1,
+            "records": outcome.counts.json(),
+            "commit": crate::COMMIT,
         });
-        print_line(&format!(
-            "{{\"seed\":{},\"holds\":{holds},\"digest\":\"{}\",\"events\":{},\"simulated_ms\":{},\"failure\":{failure},\"empty\":{}}}",
-            outcome.seed,
-            outcome.digest,
-            outcome.events,
-            outcome.simulated.as_ms(),
-            outcome.is_empty(),
-        ));
-        return;
+        return print_line(&row.to_string());
     }
-    let kept = match holds {
-        false => "a promise is broken",
-        true if outcome.is_empty() => "nothing was committed, read or compared",
-        true => "every promise kept",
-    };
-    print_line(&format!("seed {}: {kept}; {}, digest {}", outcome.seed, figures(outcome), outcome.digest));
+    if results::needs_explanation(outcome) {
+        results::print_explanation(&run(
+            outcome.seed,
+            &Options { trace: Some(Detail::Film), ..options.clone() },
+        ));
+    }
+    print_line(&format!(
+        "seed {}: {}; {}",
+        outcome.seed,
+        results::verdict(outcome),
+        results::figures(outcome)
+    ));
 }
 
 fn verdict(outcome: &RunOutcome) -> Outcome {

@@ -41,36 +41,36 @@ pub(crate) fn page(report: &Report<'_>, extras: &Extras) -> String {
     let failures = summary.failures.values().map(|failure| Failure {
         name: format!("Seed {}", failure.seed),
         finding: finding(&failure.violation),
-        again: Again { purpose: "The whole run again".to_owned(), line: report.replay_line(failure) },
+        again: Again { purpose: "Repeat the run".to_owned(), line: report.replay_line(failure) },
         page: extras.pages.get(&failure.seed).cloned(),
         shrunk: extras.shrunk.get(&failure.seed).map(smaller),
     });
     let lead = match report.holds() {
-        true => "Simulated brokers under faults; every run is one seed and can be done again.",
-        false => "Each failure can be done again by the line below it.",
+        true => "Simulated brokers under faults. Each run is reproducible from its seed.",
+        false => "The command below each failure reproduces it.",
     };
     let page = Campaign {
         title: capitalised(&report.verdict()),
         holds: report.holds(),
         lead: lead.to_owned(),
         facts: report.figures().into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
-        again: vec![Again { purpose: "The same campaign again".to_owned(), line: report.campaign_line() }],
+        again: vec![Again { purpose: "Repeat the campaign".to_owned(), line: report.campaign_line() }],
         failures: failures.collect(),
         failovers: report.failover_table(),
         faults: TABLE.iter().enumerate().map(fault).collect(),
         points: coverage::Point::ALL.iter().map(point).collect(),
         events: summary.rows.values().map(|row| row.events).collect(),
     };
-    page.page()
+    page.page_with_warning(summary.counts.has_loss().then_some("No violation, but data was lost"))
 }
 
 fn smaller((shrunk, milliseconds, page): &(Shrunk, u64, String)) -> Smaller {
     Smaller {
-        events: (shrunk.before.0, shrunk.outcome.events),
+        events: (shrunk.before.0 - shrunk.start_up_before, shrunk.outcome.events_after_start_up()),
         runs: shrunk.runs,
         milliseconds: *milliseconds,
         again: Again {
-            purpose: "The smallest run that fails like it".to_owned(),
+            purpose: "Repeat the shrunk run".to_owned(),
             line: format!("klamm sim replay {}", token(shrunk)),
         },
         page: Some(page.clone()),

@@ -3,6 +3,7 @@
 pub(crate) mod bugs;
 pub(crate) mod campaign;
 pub(crate) mod comparison;
+pub(crate) mod explain;
 pub(crate) mod history;
 pub(crate) mod lab;
 mod replicas;
@@ -19,7 +20,7 @@ fn finding(violation: &Violation) -> Finding {
     Finding {
         code: violation.check.code().to_owned(),
         meaning: violation.check.meaning().to_owned(),
-        sentence: format!("{}: {} (noticed at {})", violation.object, violation.sentence, violation.time),
+        sentence: format!("{}: {} (detected at {})", violation.object, violation.sentence, violation.time),
         steps: Vec::new(),
     }
 }

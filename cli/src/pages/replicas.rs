@@ -25,6 +25,14 @@ pub(super) fn of(film: &Film) -> Vec<Partition> {
     places.into_iter().map(|(changes, place)| partition(film, place, changes == u64::MAX)).collect()
 }
 
+/// The highest synced offset among the replicas of the partition in focus.
+pub(super) fn synced(film: &Film) -> Vec<(Nanos, i64)> {
+    let focus = film.focus.as_ref().map(|(partition, _)| partition);
+    let Some(place) = film.partitions.iter().position(|name| Some(name) == focus) else { return Vec::new() };
+    let highest = |sample: &PartitionSample| sample.replicas.iter().map(|replica| replica.synced_end).max();
+    steps(samples(film, place).filter_map(|(time, sample)| Some((time, highest(sample)?))))
+}
+
 /// The samples of a partition, with their times.
 fn samples(film: &Film, place: usize) -> impl Iterator<Item = (Nanos, &PartitionSample)> {
     film.samples.iter().filter_map(move |sample| Some((sample.time.0, sample.partitions.get(place)?)))
@@ -55,9 +63,9 @@ fn partition(film: &Film, place: usize, is_focus: bool) -> Partition {
     nodes.dedup();
     let committed = samples(film, place).map(|(time, sample)| (time, sample.committed_end));
     let note = match (is_focus, changes(film, place)) {
-        (true, _) => "What is broken is about this partition.".to_owned(),
-        (false, 1) => "Its leader and its ISR have not changed.".to_owned(),
-        (false, changes) => format!("Its leader or its ISR has changed {} times.", changes - 1),
+        (true, _) => String::new(),
+        (false, 1) => "They did not change.".to_owned(),
+        (false, changes) => format!("Number of changes: {}.", changes - 1),
     };
     Partition {
         name: film.partitions[place].to_string(),
@@ -102,7 +110,9 @@ fn lane(film: &Film, place: usize, node: NodeId) -> Lane {
         let replica = sample.replicas.iter().find(|replica| replica.node == node);
         let (state, text) = match replica {
             _ if !serves(time) => (State::Down, String::new()),
-            Some(ReplicaSample { leads: Some(epoch), .. }) => (State::Leads, format!("leads {epoch}")),
+            Some(ReplicaSample { leads: Some(epoch), .. }) => {
+                (State::Leads, format!("leader, epoch {epoch}"))
+            }
             _ if sample.isr.contains(&node) => (State::InSync, String::new()),
             _ => (State::Behind, String::new()),
         };

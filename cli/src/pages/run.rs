@@ -1,15 +1,13 @@
 //! The page of a simulated run, random or scripted.
 
-use klamm_reports::run::Run;
-use klamm_reports::scene::{Scene, What};
-use klamm_reports::{Again, Answer, Nanos};
-use klamm_sim::film::Film;
-use klamm_sim::run::Outcome;
+use klamm_reports::run::{Explanation, Loss, Run};
+use klamm_reports::{Again, Answer, Nanos, Strike};
+use klamm_sim::ledger::RecordCounts;
+use klamm_sim::run::{AUDIT_LINE, Outcome};
+use klamm_sim::trace::Trace;
 
+use super::explain::{explain, is_network_step};
 use super::{finding, replicas, scene, strike};
-
-/// So many of the things that led to a failure are told beside it.
-const STEPS_MAX: usize = 16;
 
 /// What a film does not know about its run.
 #[derive(Clone, Debug, Default)]
@@ -31,73 +29,113 @@ pub(crate) struct Subject {
 pub(crate) fn page(subject: Subject, outcome: &Outcome) -> String {
     let trace = outcome.trace.as_ref().expect("the run was traced");
     let film = trace.film.as_deref().expect("the run was filmed");
-    let holds = outcome.failure.is_none();
-    let scene = scene::of(trace, film);
-    let mut findings: Vec<_> = film.violations.iter().map(finding).collect();
-    if let Some(first) = findings.first_mut() {
-        first.steps = scene::steps(&scene, STEPS_MAX);
-    }
+    let explained = explain(outcome, trace, film);
     // A part may be healed first; from then on nothing lasts that a fault has done.
     let healed = trace.lines().find(|line| line.text.starts_with("** ") && line.text.contains("healed"));
     let healed = healed.map_or(Nanos::MAX, |line| line.time.0);
-    let kept = if holds { "keeps every promise" } else { "breaks a promise" };
-    let mut notes = subject.notes;
-    notes.push(("What nodes and replicas became, line by line".to_owned(), tail(&trace.render())));
+    let mut strikes: Vec<Strike> =
+        outcome.decisions.iter().map(|decision| strike(decision, healed)).collect();
+    strikes.extend(scripted_faults(trace, outcome.simulated.0));
+    strikes.sort_by_key(|strike| strike.time);
+    let mut notes: Vec<_> = subject.lead.map(|lead| ("Description".to_owned(), lead)).into_iter().collect();
+    notes.extend(subject.notes);
+    notes.push(("Trace of state changes".to_owned(), trace.heading() + &tail(&trace.render())));
+    let mut explanation = Explanation::default();
+    explanation.warning = match outcome.counts.has_loss() {
+        true => Some("No violation, but data was lost".to_owned()),
+        false => outcome.is_empty().then(|| "Nothing was checked".to_owned()),
+    };
+    explanation.results = results(&outcome.counts);
+    explanation.title = explained.title.to_owned();
+    explanation.chain = explained.steps;
+    let losses =
+        film.losses.iter().map(|lost| Loss::new(lost.partition.to_string(), lost.time.0, lost.count));
+    explanation.losses = losses.collect();
+    explanation.synced = replicas::synced(film);
+    explanation.start_up = strikes.first().map_or(Nanos::MAX, |first| first.time).min(outcome.start_up.0.0);
+    let check = outcome.failure.as_ref().map(|failure| format!(" Failed check: {}.", failure.check));
     let run = Run {
-        title: format!("{} {kept}", subject.name),
-        holds,
-        lead: subject.lead.unwrap_or_else(|| lead(outcome, film)),
-        facts: facts(outcome, film, &scene),
+        title: explained.headline,
+        holds: outcome.failure.is_none(),
+        lead: format!("{}.{}", subject.name, check.unwrap_or_default()),
+        facts: facts(outcome, film.machines.len(), film.clients.len()),
         again: subject.again,
-        findings,
-        scene,
+        findings: film.violations.iter().take(FINDINGS_MAX).map(finding).collect(),
+        scene: scene::of(trace, film),
         partitions: replicas::of(film),
         answers: film.answers.iter().map(answer).collect(),
-        strikes: outcome.decisions.iter().map(|decision| strike(decision, healed)).collect(),
+        strikes,
         end: outcome.simulated.0,
         notes,
     };
-    run.page()
+    run.explained(&explanation)
 }
+
+/// One election can violate a guarantee for each of thousands of records.
+const FINDINGS_MAX: usize = 5;
 
 fn answer(answer: &klamm_sim::film::Answer) -> Answer {
     Answer { time: answer.time.0, waited: answer.waited, records: answer.records }
 }
 
-fn lead(outcome: &Outcome, film: &Film) -> String {
-    match &outcome.failure {
-        Some(violation) => format!("{}: {}", violation.check.meaning(), violation.object),
-        None => format!(
-            "{} machines, {} faults, and nothing lost that was promised.",
-            film.machines.len(),
-            outcome.decisions.len()
-        ),
+/// The faults among the steps of a scenario, and the power loss of the final audit.
+fn scripted_faults(trace: &Trace, end: Nanos) -> Vec<Strike> {
+    let mut strikes: Vec<Strike> = Vec::new();
+    // Network faults that are not healed yet.
+    let mut open: Vec<usize> = Vec::new();
+    for line in trace.lines().filter(|line| line.node.is_none()) {
+        let (time, step) = (line.time.0, line.text.strip_prefix("-- ").unwrap_or_default());
+        let (letter, name) = match step.split(' ').next().unwrap_or_default() {
+            _ if line.text == AUDIT_LINE => ('F', "power loss of the final audit"),
+            _ if is_network_step(step) => ('N', "network fault"),
+            "power" => ('P', "power loss"),
+            "kill" => ('C', "crash"),
+            "stop" => ('A', "shutdown"),
+            "pause" => ('Z', "pause"),
+            "rot" | "slow" | "fail" => ('D', "disk fault"),
+            "heal" | "end" => {
+                open.drain(..).for_each(|place| strikes[place].lasts = time - strikes[place].time);
+                continue;
+            }
+            _ => continue,
+        };
+        let lasts = letter == 'N' && !step.starts_with("hold") && !step.starts_with("lose");
+        open.extend(lasts.then_some(strikes.len()));
+        let (name, text) = (name.to_owned(), line.text[3..].to_owned());
+        strikes.push(Strike { time, lasts: if lasts { end - time } else { 0 }, letter, name, text });
     }
+    strikes
 }
 
-/// Records that were acknowledged, those included that were legally lost since, and those that were sent.
-pub(crate) fn records(outcome: &Outcome) -> (u64, u64) {
-    let (standing, sent) = outcome.records;
-    (standing + outcome.excused.total(), sent)
+fn results(counts: &RecordCounts) -> Vec<(String, String)> {
+    let lost = |lost: u64, allowed: u64| match (lost, allowed) {
+        (0, _) => "0".to_owned(),
+        (_, 0) => format!("{lost} (not allowed)"),
+        _ if lost == allowed => format!("{lost} (allowed by the settings)"),
+        _ => format!("{lost} ({allowed} allowed by the settings)"),
+    };
+    let mut results = vec![
+        ("Records sent", counts.sent.to_string()),
+        ("Acknowledged", counts.acknowledged.to_string()),
+        ("Acknowledged and lost", lost(counts.lost, counts.lost_allowed)),
+        ("Lost in the final audit", lost(counts.lost_in_audit, counts.lost_in_audit_allowed)),
+    ];
+    if counts.uncounted_runs > 0 {
+        results.push(("Not counted", "losses after damage to every copy".to_owned()));
+    }
+    results.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-fn facts(outcome: &Outcome, film: &Film, scene: &Scene) -> Vec<(String, String)> {
+fn facts(outcome: &Outcome, nodes: usize, clients: usize) -> Vec<(String, String)> {
     let fact = |name: &str, value: String| (name.to_owned(), value);
-    // In a scenario, faults are steps of its story.
-    let steps = scene.happenings.iter().filter(|happening| happening.what == What::Step).count();
-    let (acknowledged, sent) = records(outcome);
     vec![
-        fact("machines", film.machines.len().to_string()),
-        fact("clients", film.clients.len().to_string()),
-        fact("simulated", outcome.simulated.to_string()),
-        fact("events", outcome.events.to_string()),
-        fact("records acknowledged", format!("{} of {}", acknowledged, sent)),
-        fact("legally lost", outcome.excused.total().to_string()),
-        match steps {
-            0 => fact("faults", outcome.decisions.len().to_string()),
-            _ => fact("steps", steps.to_string()),
-        },
-        fact("digest", outcome.digest.to_string()),
+        fact("Nodes", nodes.to_string()),
+        fact("Clients", clients.to_string()),
+        fact("Simulated time", outcome.simulated.to_string()),
+        fact("Events after start-up", outcome.events_after_start_up().to_string()),
+        fact("Start-up events", outcome.start_up.1.to_string()),
+        fact("Commit", crate::COMMIT.to_owned()),
+        fact("Digest", outcome.digest.to_string()),
     ]
 }
 

@@ -6,8 +6,7 @@ use klamm_sim::trace::{Line, Trace};
 use klamm_sim::{faults, network};
 use klamm_wire::ApiKey;
 
-/// What is told beside a failure matters at least as much.
-const TOLD: u32 = 80;
+use super::explain;
 
 /// What decides how much something matters.
 struct Weights<'a> {
@@ -29,39 +28,30 @@ pub(super) fn of(trace: &Trace, film: &Film) -> Scene {
         focus: film.focus.as_ref().map(|(partition, _)| partition.to_string()),
         since: carriers.map(|message| message.sent.0).min().unwrap_or(0),
         healed: match film.violations.as_slice() {
-            [] => healings.map(|line| line.time.0).min().unwrap_or(u64::MAX),
+            [] => {
+                let lost = film.losses.first().map_or(0, |lost| lost.time.0);
+                healings.map(|line| line.time.0.max(lost)).min().unwrap_or(u64::MAX)
+            }
             _ => u64::MAX,
         },
     };
     let mut happenings: Vec<Happening> = trace.lines().filter_map(|line| weights.change(line)).collect();
     happenings.extend(film.messages.iter().map(|message| weights.sent(message)));
+    happenings.extend(isr_changes(film));
     // What a node has done stands before what was sent at the same moment.
     happenings.sort_by_key(|happening| happening.time);
     Scene { hosts: hosts(film), happenings }
 }
 
-/// What led to a failure, in order and in words: no more than so many things, those that matter most.
-pub(super) fn steps(scene: &Scene, most: usize) -> Vec<String> {
-    let matters = |happening: &&Happening| happening.weight >= TOLD && happening.what != What::Verdict;
-    let mut steps: Vec<(usize, &Happening)> = scene.happenings.iter().filter(matters).enumerate().collect();
-    steps.sort_by_key(|(place, happening)| core::cmp::Reverse((happening.weight, *place)));
-    steps.truncate(most);
-    steps.sort_by_key(|(place, _)| *place);
-    steps.into_iter().map(|(_, happening)| told(scene, happening)).collect()
-}
-
-fn told(scene: &Scene, happening: &Happening) -> String {
-    let seconds = happening.time as f64 / 1e9;
-    let name = |host: usize| &scene.hosts[host].name;
-    let text = &happening.text;
-    match &happening.what {
-        What::Message { from, to, arrived, .. } => {
-            let lost = if arrived.is_none() { " (never arrives)" } else { "" };
-            format!("{seconds:.6} s: {} to {}: {text}{lost}", name(*from), name(*to))
-        }
-        What::Change(host) => format!("{seconds:.6} s: {}: {text}", name(*host)),
-        What::Fault | What::Step | What::Verdict => format!("{seconds:.6} s: {text}"),
-    }
+/// Changes of the ISR of the partition in focus. No node reports a shrinking ISR, so they are taken from the samples.
+fn isr_changes(film: &Film) -> Vec<Happening> {
+    let Some((partition, _)) = &film.focus else { return Vec::new() };
+    let changes = explain::isr_changes(film, partition).into_iter().skip(1);
+    let happening = |(time, isr): (u64, Vec<usize>)| {
+        let text = format!("the ISR of {partition} is now {}", explain::names(&isr));
+        Happening { time, what: What::Step, text, weight: 88 }
+    };
+    changes.map(happening).collect()
 }
 
 fn hosts(film: &Film) -> Vec<Host> {
@@ -156,15 +146,12 @@ impl Weights<'_> {
             (Some(node), Some(state)) => {
                 let role = match (state.leads, state.epoch) {
                     (_, ..0) => String::new(),
-                    (true, epoch) => format!(", leads in epoch {epoch}"),
-                    (false, epoch) => format!(", follows in epoch {epoch}"),
+                    (true, epoch) => format!(", leader in epoch {epoch}"),
+                    (false, epoch) => format!(", follower in epoch {epoch}"),
                 };
                 let text = format!(
                     "{} {} (end {}, high watermark {}{role})",
-                    state.partition,
-                    self.plain(&line.text),
-                    state.end,
-                    state.high_watermark
+                    state.partition, line.text, state.end, state.high_watermark
                 );
                 let weight = match &self.focus {
                     Some(focus) if *focus == state.partition => early(85, 50),
@@ -175,48 +162,15 @@ impl Weights<'_> {
             }
             (Some(node), None) => {
                 let weight = if is_about_life(&line.text) { early(82, 25) } else { 7 };
-                (What::Change(node), self.plain(&line.text), weight)
+                (What::Change(node), line.text.clone(), weight)
             }
         };
         Some(Happening { time, what, text, weight: if time > self.healed { 0 } else { weight } })
     }
-
-    /// A line of the trace without the signs of the language it was written in, and with the names of machines.
-    fn plain(&self, text: &str) -> String {
-        let name = |id: &str| {
-            let node = self.film.machines.iter().position(|(known, _)| known.to_string() == id);
-            node.map_or_else(|| format!("broker {id}"), |node| format!("n{node}"))
-        };
-        if let Some(id) = text.strip_prefix("follows ") {
-            return format!("follows {}", name(id));
-        }
-        let Some((event, fields)) = text.split_once(" { ") else { return text.to_owned() };
-        let mut words = String::new();
-        for letter in event.chars() {
-            if letter.is_uppercase() && !words.is_empty() {
-                words.push(' ');
-            }
-            words.extend(letter.to_lowercase());
-        }
-        let field = |field: &str| {
-            let (key, value) = field.split_once(": ")?;
-            let value = value.trim_start_matches("Some(").trim_end_matches(')').trim_matches('"');
-            let value = match key {
-                "broker" | "leader" | "replica" if value != "None" => name(value),
-                _ => value.replace("None", "nobody"),
-            };
-            Some(format!("{} {value}", key.replace('_', " ")))
-        };
-        let fields = fields.trim_end_matches(" }").split(", ");
-        format!(
-            "{words}: {}",
-            fields.map(|text| field(text).unwrap_or_else(|| text.to_owned())).collect::<Vec<_>>().join(", ")
-        )
-    }
 }
 
 /// Whether a strike has hit single connections only: there are hundreds, and clients go on.
-fn is_about_a_connection(text: &str) -> bool {
+pub(super) fn is_about_a_connection(text: &str) -> bool {
     let kind =
         text.split_once(':').and_then(|(name, _)| faults::find(name)).map(|place| &faults::TABLE[place]);
     kind.is_some_and(|kind| kind.letter == 'N' && kind.machines == 1)
@@ -224,31 +178,7 @@ fn is_about_a_connection(text: &str) -> bool {
 
 /// Whether a process begins, ends, or has lost something.
 fn is_about_life(text: &str) -> bool {
-    ["starts", "serves", "is killed", "loses power", "halts", "panics"]
+    ["starts", "is online", "is killed", "loses power", "halts", "panics"]
         .iter()
         .any(|word| text.starts_with(word))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lines_are_told_in_plain_words() {
-        let mut film = Film::default();
-        film.machines.extend([(1, "combined"), (3, "broker")]);
-        let weights = Weights { film: &film, focus: None, since: 0, healed: u64::MAX };
-        let told = [
-            ("QuorumLeader { leader: Some(3), leader_epoch: 1 }", "quorum leader: leader n1, leader epoch 1"),
-            (
-                "QuorumLeader { leader: None, leader_epoch: 2 }",
-                "quorum leader: leader nobody, leader epoch 2",
-            ),
-            ("follows 1", "follows n0"),
-            ("is cut from 3 to 1", "is cut from 3 to 1"),
-        ];
-        for (text, plain) in told {
-            assert_eq!(weights.plain(text), plain);
-        }
-    }
 }

@@ -16,7 +16,7 @@ use crate::coverage::{Coverage, Point};
 use crate::failover::{Distribution, End, Failovers, Times};
 use crate::faults::{self, Decision, TABLE, Wanted};
 use crate::hash::Digest;
-use crate::ledger::Tally;
+use crate::ledger::{Excuse, RecordCounts, Tally};
 use crate::report::quoted;
 use crate::run::{Options, Outcome};
 use crate::swarm::Size;
@@ -34,6 +34,8 @@ pub struct Row {
     pub simulated: Time,
     /// Records acknowledged, and records sent.
     pub records: (u64, u64),
+    /// Sent, acknowledged and lost records.
+    pub counts: RecordCounts,
     /// The first broken promise.
     pub failure: Option<Violation>,
     /// How often each fault struck, by its place in the table; none that did not.
@@ -59,6 +61,7 @@ impl Row {
             events: outcome.events,
             simulated: outcome.simulated,
             records: outcome.records,
+            counts: outcome.counts,
             failure: outcome.failure.clone(),
             strikes: strikes.into_iter().collect(),
             points: hit.map(|(point, count)| (point, u32::try_from(count).unwrap_or(u32::MAX))).collect(),
@@ -88,6 +91,8 @@ impl Row {
             asked: Asked::default(),
             decisions: strikes.map(decision).collect(),
             records: self.records,
+            counts: self.counts,
+            start_up: (Time::default(), 0),
             excused: Tally::default(),
             failovers: self.failovers.clone(),
             excused_before: Tally::default(),
@@ -103,6 +108,7 @@ impl Row {
             "{{\"seed\":{seed},\"digest\":\"{digest}\",\"events\":{events},\"simulated_ns\":{},\"acknowledged\":{},\"sent\":{}",
             simulated.0, records.0, records.1
         );
+        let _ = write!(line, ",\"records\":{}", self.counts.json());
         if let Some(Violation { check, object, sentence, time }) = &self.failure {
             let (object, sentence) = (quoted(object), quoted(sentence));
             let _ = write!(
@@ -145,12 +151,24 @@ impl Row {
                 }
             }
         }
+        let records = (number("acknowledged")?, number("sent")?);
+        let counts = match &value["records"] {
+            // Earlier versions counted allowed losses only, and those of the final audit with the others.
+            Value::Null => {
+                let lost: u64 =
+                    Excuse::ALL.iter().filter_map(|excuse| value["reached"][excuse.slug()].as_u64()).sum();
+                let (acknowledged, sent) = (records.0 + lost, records.1);
+                RecordCounts { sent, acknowledged, lost, lost_allowed: lost, ..RecordCounts::default() }
+            }
+            counts => RecordCounts::from_json(counts)?,
+        };
         Some(Self {
             seed: number("seed")?,
             digest: Digest::parse(value["digest"].as_str()?)?,
             events: number("events")?,
             simulated: Time(number("simulated_ns")?),
-            records: (number("acknowledged")?, number("sent")?),
+            records,
+            counts,
             failure: match &value["failure"] {
                 Value::Null => None,
                 failure => Some(violation(failure)?),
@@ -180,6 +198,11 @@ fn violation(value: &Value) -> Option<Violation> {
 
 /// The first line of a file: what is run. Every shard of a campaign has the same.
 pub fn heading(options: &CampaignOptions) -> String {
+    heading_of(options, crate::commit::get())
+}
+
+fn heading_of(options: &CampaignOptions, commit: Option<&str>) -> String {
+    let commit = commit.map_or(String::new(), |commit| format!(",\"commit\":{}", quoted(commit)));
     let Options { flaw, size, without, wanted, .. } = &options.run;
     // Only where there is something to say: headings of earlier versions have no such field.
     let strikes: Vec<String> = wanted.iter().map(|wanted| quoted(&wanted.to_string())).collect();
@@ -187,7 +210,7 @@ pub fn heading(options: &CampaignOptions) -> String {
         if strikes.is_empty() { String::new() } else { format!(",\"strikes\":[{}]", strikes.join(",")) };
     let without: Vec<String> = without.iter().map(|name| quoted(name)).collect();
     format!(
-        "{{\"campaign\":{{\"version\":\"{}\",\"first_seed\":{},\"seeds\":{},\"flaw\":{},\"machines\":\"{}\",\"without\":[{}]{strikes}}}}}\n",
+        "{{\"campaign\":{{\"version\":\"{}\"{commit},\"first_seed\":{},\"seeds\":{},\"flaw\":{},\"machines\":\"{}\",\"without\":[{}]{strikes}}}}}\n",
         env!("CARGO_PKG_VERSION"),
         options.first_seed,
         options.seeds,
@@ -223,7 +246,8 @@ fn read_heading(value: &Value) -> Option<CampaignOptions> {
 
 /// A whole file: the heading, and the runs in the order of their seeds.
 pub fn write(options: &CampaignOptions, summary: &Summary) -> String {
-    heading(options) + &summary.rows.values().map(Row::line).collect::<String>()
+    heading_of(options, summary.commit().as_deref())
+        + &summary.rows.values().map(Row::line).collect::<String>()
 }
 
 /// The lines of a file that have an end. One without was being written when its writer was stopped, and does not count.
@@ -234,7 +258,7 @@ pub(crate) fn whole_lines(text: &str) -> core::str::Lines<'_> {
 /// Files of one campaign, merged.
 #[derive(Clone, Debug, Default)]
 pub struct Merged {
-    heading: Option<(String, CampaignOptions)>,
+    heading: Option<(Value, CampaignOptions)>,
     /// What came of all runs so far.
     pub summary: Summary,
 }
@@ -251,16 +275,22 @@ impl Merged {
             if number == 0 {
                 let options = read_heading(&value["campaign"])
                     .ok_or_else(|| wrong("it does not say which campaign this is"))?;
+                let mut value = value;
+                let commit = value["campaign"].as_object_mut().and_then(|fields| fields.remove("commit"));
+                let commits =
+                    commit.as_ref().and_then(Value::as_str).into_iter().flat_map(|all| all.split(','));
+                self.summary.commits.extend(commits.map(str::to_owned));
                 match &self.heading {
-                    None => self.heading = Some((line.to_owned(), options)),
-                    Some((known, _)) if known == line => {}
+                    None => self.heading = Some((value, options)),
+                    Some((known, _)) if *known == value => {}
                     Some((known, _)) => return Err(wrong(&format!("it is another campaign than {known}"))),
                 }
                 continue;
             }
             let row = Row::read(&value).ok_or_else(|| wrong("it is no run that this version knows"))?;
             match self.summary.rows.get(&row.seed) {
-                Some(known) if *known != row => {
+                // A row of an earlier version has less exact counts.
+                Some(known) if *known != (Row { counts: known.counts, ..row.clone() }) => {
                     return Err(wrong(&format!(
                         "seed {} ends with {} here and with {} elsewhere",
                         row.seed, row.digest, known.digest

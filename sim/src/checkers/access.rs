@@ -111,8 +111,8 @@ impl Question {
             return Ok(true);
         }
         let Self { user, operation, resource_type, name, .. } = self;
-        let (done, rules) = if was_allowed { ("served", "forbid") } else { ("refused", "allow") };
-        Err(format!("{user} was {done}: {operation} {resource_type}:{name}, which the rules {rules}"))
+        let (done, rules) = if was_allowed { ("allowed", "deny") } else { ("denied", "allow") };
+        Err(format!("{user} was {done} {operation} on {resource_type}:{name}, although the ACLs {rules} it"))
     }
 }
 

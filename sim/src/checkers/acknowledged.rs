@@ -9,8 +9,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     for (partition, facts) in ledger.partitions.iter().enumerate() {
         let Some(log) = audit.logs.get(&partition) else {
             if !facts.acknowledged.is_empty() {
-                let sentence =
-                    format!("{} acknowledged records, and the partition is gone", facts.acknowledged.len());
+                let sentence = format!(
+                    "the partition is missing, with {} acknowledged records",
+                    facts.acknowledged.len()
+                );
                 found.push(Violation::new(Check::Ack, audit.time, facts.name.to_string(), sentence));
             }
             continue;
@@ -22,7 +24,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                 Some(there) if there == promise.id => {}
                 Some(there) => {
                     let object = format!("{} offset {offset}", facts.name);
-                    let sentence = format!("{} was acknowledged here, and {there} stands there", promise.id);
+                    let sentence = format!(
+                        "record {} was acknowledged at this offset, but the log holds record {there}",
+                        promise.id
+                    );
                     found.push(Violation::new(Check::Off, audit.time, object, sentence));
                 }
                 // What may be gone there is looked at with everything else that has its key.
@@ -36,7 +41,7 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
         if let Some((offset, id)) = missing {
             let object = format!("{} offset {offset}", facts.name);
             let sentence = format!(
-                "{id} was acknowledged and is lost; {lost} such records in this partition, whose log is [{}, {})",
+                "record {id} was acknowledged and is lost; the partition lost {lost} in total, and its log holds offsets [{}, {})",
                 log.start, log.end
             );
             found.push(Violation::new(Check::Ack, audit.time, object, sentence));
@@ -60,7 +65,7 @@ fn check_without_offset(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violatio
                 && !log.is_some_and(|log| log.holds(id))
             {
                 let object = format!("{id} in {}", ledger.partitions[sent.partition].name);
-                let sentence = "was acknowledged as a duplicate and is nowhere";
+                let sentence = "was acknowledged as a duplicate, but is not in the log";
                 found.push(Violation::new(Check::Ack, audit.time, object, sentence));
                 return;
             }

@@ -11,13 +11,19 @@ use crate::replicas::Truth;
 /// A replica has `done` something to its log below `end`. What is not committed may never be, and somebody may wait for it.
 pub(crate) fn uncommitted(truth: &Truth, node: NodeId, end: Offset, done: &str) -> Option<String> {
     let committed_end = truth.committed_end;
-    (truth.has_one_history() && end > committed_end)
-        .then(|| format!("n{node} has {done} up to {end}; what is below {committed_end} is committed"))
+    (truth.has_one_history() && end > committed_end).then(|| {
+        format!(
+            "n{node} {done} its log up to offset {end}, but only offsets below {committed_end} are committed"
+        )
+    })
 }
 
 /// A log that is cut below where it was compacted lacks both values of a key: the old one, and the one that had replaced it.
 pub(crate) fn cut_below_compaction(truth: &mut Truth, node: NodeId) -> Option<String> {
     let log = truth.log_mut(node);
     let superseded_end = log.take_cut_below_compaction()?;
-    Some(format!("n{node} is cut to {}, and was compacted up to {superseded_end}", log.end))
+    Some(format!(
+        "n{node} truncated its log to offset {} after compacting it up to {superseded_end}",
+        log.end
+    ))
 }

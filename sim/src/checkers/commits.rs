@@ -47,9 +47,9 @@ pub fn read_back(
     }
     let object = format!("group {group}, {}", ledger.partitions[partition].name);
     let sentence = if offset < before {
-        format!("offset {before} was confirmed, and {offset} is there")
+        format!("a commit of offset {before} was confirmed, but the coordinator returns {offset}")
     } else {
-        format!("offset {offset} is there, and nobody committed more than {asked}")
+        format!("the coordinator returns offset {offset}, but no client committed more than {asked}")
     };
     ledger.violate(Check::Grp, now, object, sentence);
 }

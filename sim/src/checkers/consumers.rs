@@ -131,7 +131,7 @@ pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: 
         if !given.is_of_lost && !is_of_earlier {
             let before = facts.owners.insert((epoch, *partition), identity.clone());
             if let Some(other) = before.filter(|other| other != identity) {
-                let sentence = format!("epoch {epoch} gives it to {other} and to {identity}");
+                let sentence = format!("assigned to both {other} and {identity} in epoch {epoch}");
                 found.push((Some(*partition), sentence));
             }
             let is_newer = facts.told.get(partition).is_none_or(|(told, _)| told.generation <= epoch);
@@ -151,7 +151,7 @@ pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: 
             && given.sent > other.told_at
         {
             let other = other.identity;
-            let sentence = format!("epoch {epoch} gives it to {identity}, and {other} has not given it up");
+            let sentence = format!("assigned to {identity} in epoch {epoch} before {other} revoked it");
             found.push((Some(*partition), sentence));
         }
     }
@@ -216,7 +216,7 @@ pub(crate) fn committed(
     if *at < known.at && !known.is_before_loss(&member.group, ledger) && ledger.keeps_group(&member.group) {
         let object = format!("group {}, {}", member.group, ledger.partitions[partition].name);
         let sentence = format!(
-            "a commit of {} in epoch {} was taken, sent when it was {}'s in epoch {}",
+            "an offset commit from {} in epoch {} was accepted, although the partition belonged to {} in epoch {}",
             member.member_id, member.generation, told.member_id, told.generation
         );
         ledger.violate(Check::Grp, now, object, sentence);

@@ -77,7 +77,7 @@ fn unended(batches: &[ReadBatch]) -> Option<(i64, String)> {
 
 fn told(producer: i64, epoch: i16) -> String {
     format!(
-        "a record of producer {producer} in epoch {epoch} is there, and the end of its transaction is not"
+        "a record of producer {producer} in epoch {epoch} is in the log, but its transaction marker is missing"
     )
 }
 

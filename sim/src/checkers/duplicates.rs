@@ -17,7 +17,8 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
             let earlier = first.insert(*id, *offset).or_else(|| ledger.repeats(*id, *offset));
             if let Some(earlier) = earlier {
                 let name = &ledger.partitions[*partition].name;
-                let sentence = format!("is in {name} at {offset}, and is or was at {earlier}");
+                let sentence =
+                    format!("was written twice to {name}, at offset {offset} and at offset {earlier}");
                 found.push(Violation::new(Check::Dup, audit.time, id.to_string(), sentence));
                 return;
             }

@@ -10,6 +10,7 @@ use klamm_core::types::{TopicIdPartition, TopicPartition};
 
 use super::{Check, Violation};
 use crate::clients::auditor::Audit;
+use crate::describe::plain;
 use crate::network::NodeId;
 use crate::world::World;
 
@@ -47,15 +48,15 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
         if let Some(broker) = away.iter().find(|broker| image.is_active(**broker)) {
             return fail(
                 &format!("broker {broker}"),
-                format!("node {id} tells that it is away, and it serves"),
+                format!("node {id} reports that it is fenced, but it is online"),
             );
         }
         let is_led =
             |id: &&TopicIdPartition| image.partition(**id).is_none_or(|state| state.leader.is_some());
         if let Some(partition) = leaderless.iter().find(is_led) {
             return fail(
-                &format!("{partition:?}"),
-                format!("node {id} tells that nobody leads it, and somebody does"),
+                &format!("{}", plain(&partition)),
+                format!("node {id} reports no leader, but there is one"),
             );
         }
     }
@@ -64,7 +65,7 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
         let Some((id, state)) = state_of(newest, name) else { continue };
         let tellers = told.get(&id).map_or(&[][..], Vec::as_slice);
         if let [(first, ..), (second, ..), ..] = tellers {
-            return fail(name, format!("nodes {first} and {second} both tell its leader's figures"));
+            return fail(name, format!("nodes {first} and {second} both export the leader's metrics"));
         }
         // Its leader may not have heard the newest record, which may be about something else.
         let Some((node, figures, led)) = tellers.first() else { continue };
@@ -72,19 +73,25 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
         if state.leader != Some(leader) {
             return fail(
                 name,
-                format!("broker {leader} tells its leader's figures, and {:?} leads", state.leader),
+                format!(
+                    "broker {leader} exports the leader's metrics, but the leader is {}",
+                    plain(&state.leader)
+                ),
             );
         }
         if (led.in_sync, led.replicas) != (state.isr.len(), state.replicas.len()) {
-            let sentence = format!("{} of {} replicas are told to be in sync", led.in_sync, led.replicas);
-            return fail(name, format!("{sentence}, and {:?} of {:?} are", state.isr, state.replicas));
+            let sentence = format!("the metrics report {} of {} replicas in sync", led.in_sync, led.replicas);
+            return fail(
+                name,
+                format!("{sentence}, but the ISR is {} of {}", plain(&state.isr), plain(&state.replicas)),
+            );
         }
         // Another leader may have been read: each replica applies retention by itself.
         let held_from = world.replicas.log_named(*node, name).map_or(found.start, |log| log.start);
         if figures.high_watermark < found.end || figures.log_start_offset < found.start.min(held_from) {
             let (start, end) = (figures.log_start_offset, figures.high_watermark);
-            let sentence = format!("[{start}, {end}) is told to be readable");
-            return fail(name, format!("{sentence}, and [{}, {}) was read", found.start, found.end));
+            let sentence = format!("the metrics report offsets [{start}, {end})");
+            return fail(name, format!("{sentence}, but a consumer read [{}, {})", found.start, found.end));
         }
     }
     check_groups(world, audit, &told)
@@ -128,7 +135,8 @@ fn check_groups(
                     let is_known = facts.given_up.is_empty() && committed.is_some();
                     if behind < 0 || is_known && behind < least {
                         let object = format!("group {}, {topic}-{}", group.place.group, id.partition);
-                        let sentence = format!("{behind} records are told to be left, and there are {least}");
+                        let sentence =
+                            format!("the metrics report a consumer lag of {behind}, but it is {least}");
                         return Err(Violation::new(Check::Fig, world.now(), object, sentence));
                     }
                 }

@@ -99,7 +99,8 @@ pub(crate) fn assigned(
     for (partition, other) in found {
         let name = &ledger.partitions[partition].name;
         let object = format!("group {}, {name}", member.group);
-        let sentence = format!("generation {generation} gives it to {other} and to {}", member.identity());
+        let sentence =
+            format!("assigned to both {other} and {} in generation {generation}", member.identity());
         ledger.violate(Check::Grp, now, object, sentence);
     }
 }
@@ -121,12 +122,14 @@ pub(crate) fn committed(
     if known.newest > generation {
         let newest = known.newest;
         let sentence = format!(
-            "a commit of generation {generation} was taken, sent when generation {newest} had its assignments"
+            "an offset commit from stale generation {generation} was accepted after generation {newest} had its assignments"
         );
         ledger.violate(Check::Grp, now, object, sentence);
     } else if known.id.as_ref().is_some_and(|id| *id != member.member_id) {
-        let sentence =
-            format!("a commit of {} was taken, which another member id has fenced", member.member_id);
+        let sentence = format!(
+            "an offset commit from {} was accepted after another member id had fenced it",
+            member.member_id
+        );
         ledger.violate(Check::Grp, now, object, sentence);
     }
 }

@@ -78,7 +78,7 @@ impl Marks {
         };
         let before = marks.insert(partition.clone(), offset);
         if let Some(before) = before.filter(|before| *before > offset) {
-            let sentence = format!("the {name} was {before} and is {offset}");
+            let sentence = format!("the {name} decreased from {before} to {offset}");
             ledger.violate(Check::Mon, now, partition.to_string(), sentence);
         }
     }

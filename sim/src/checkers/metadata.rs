@@ -2,6 +2,7 @@
 
 use super::{Check, Violation};
 use crate::clients::auditor::Audit;
+use crate::describe::plain;
 use crate::ledger::{Existence, Ledger};
 
 /// Whether what a broker says differs from what was confirmed: it is wrong, or behind.
@@ -19,17 +20,17 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     for (name, facts) in &ledger.topics {
         let there = audit.topics.get(name);
         let sentence = match (facts.existence, there) {
-            (Existence::There, None) => "its creation was confirmed, and it is gone".to_owned(),
+            (Existence::There, None) => "its creation was confirmed, but it does not exist".to_owned(),
             (Existence::Gone, Some(_)) if facts.creation_given_up => continue,
-            (Existence::Gone, Some(_)) => "its removal was confirmed, and it is there".to_owned(),
+            (Existence::Gone, Some(_)) => "its deletion was confirmed, but it still exists".to_owned(),
             (Existence::There, Some((id, _))) if facts.id.is_some_and(|told| told != *id) => {
-                format!("its id was {:?} and is {id}", facts.id)
+                format!("its id changed from {} to {id}", plain(&facts.id))
             }
             (Existence::There, Some((_, partitions)))
                 if !(facts.partitions.0..=facts.partitions.1).contains(partitions) =>
             {
                 let (confirmed, asked) = facts.partitions;
-                format!("it has {partitions} partitions; {confirmed} were confirmed and {asked} asked for")
+                format!("it has {partitions} partitions; {confirmed} were confirmed and {asked} requested")
             }
             _ => continue,
         };

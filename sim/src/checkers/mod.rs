@@ -136,28 +136,30 @@ impl Check {
     /// What is broken when it fires, in words.
     pub fn meaning(self) -> &'static str {
         match self {
-            Self::Ack => "an acknowledged record is lost",
-            Self::Off => "an offset shows two records, or one that nobody sent",
-            Self::Dup => "a record of an idempotent producer is there twice",
+            Self::Ack => "an acknowledged record is lost, or a record was committed before it was durable",
+            Self::Off => "an offset holds two different records, or a record that no producer sent",
+            Self::Dup => "a record of an idempotent producer is duplicated",
             Self::Ord => "records are out of order",
-            Self::Vis => "what a consumer was given is different or gone",
-            Self::Mon => "a mark went back",
-            Self::Ret => "compaction has taken what it may not, or left what is deleted",
+            Self::Vis => "a record that a consumer read has changed or is missing",
+            Self::Mon => "a high watermark or log start offset decreased",
+            Self::Ret => "compaction or retention removed a needed record, or kept a deleted one",
             Self::Grp => "a group's committed offset or assignment is wrong",
-            Self::Shr => "a record of a share group has two holders, is given too often, or is passed over",
-            Self::Exo => "a pipeline has processed a record twice, or another one than there was",
-            Self::Ato => "a transaction is torn, or a committed one does not show",
-            Self::Abr => "what was aborted, or is not decided yet, shows",
-            Self::Meta => "metadata that was confirmed is gone or contradicts itself",
-            Self::Auth => "somebody is let in or served who may not be, or refused what access rules allow",
-            Self::Div => "two replicas differ where both believe that it is committed",
-            Self::Ldr => "two leaders in one epoch, or a leader that may not be one",
-            Self::Live => "nothing moves although nothing is broken any more",
-            Self::Crash => "a node has panicked, or refuses to start",
-            Self::Reply => "a reply nobody asked for, twice, or out of turn",
-            Self::Script => "a step of the scenario has not come true",
-            Self::Fig => "what operators are shown is not what is there",
-            Self::Own => "a check that was added from outside has found something",
+            Self::Shr => "a share group locked a record twice, delivered it too often, or skipped it",
+            Self::Exo => {
+                "an exactly-once pipeline processed a record twice, or a record that is not in the log"
+            }
+            Self::Ato => "a transaction is partly visible, or a committed transaction is missing",
+            Self::Abr => "records of an aborted or open transaction are visible",
+            Self::Meta => "confirmed metadata is lost or inconsistent",
+            Self::Auth => "authentication or authorization gave the wrong result",
+            Self::Div => "two replicas differ below the high watermark",
+            Self::Ldr => "an epoch has two leaders, or a leader was not eligible",
+            Self::Live => "the cluster makes no progress although all faults are healed",
+            Self::Crash => "a node panicked or refused to start",
+            Self::Reply => "a response is unsolicited, duplicated or out of order",
+            Self::Script => "a step of the scenario did not happen as written",
+            Self::Fig => "metrics disagree with the state of the cluster",
+            Self::Own => "a custom check failed",
         }
     }
 }

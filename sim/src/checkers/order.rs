@@ -19,7 +19,7 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
         for (offset, id) in &log.records {
             let name = &ledger.partitions[*partition].name;
             if *offset <= offset_before {
-                let sentence = format!("offset {offset} was read behind {offset_before}");
+                let sentence = format!("offset {offset} was read after offset {offset_before}");
                 found.push(Violation::new(Check::Ord, audit.time, name.to_string(), sentence));
                 return;
             }
@@ -32,7 +32,9 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                 && number > id.number
                 && earlier < lost_from
             {
-                let sentence = format!("stands in {name} at {offset}, behind number {number} at {earlier}");
+                let sentence = format!(
+                    "is in {name} at offset {offset}, after the producer's later record number {number} at offset {earlier}"
+                );
                 found.push(Violation::new(Check::Ord, audit.time, id.to_string(), sentence));
                 return;
             }
@@ -55,8 +57,9 @@ fn check_promises(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                 && number > id.number
             {
                 let name = &facts.name;
-                let sentence =
-                    format!("was promised in {name} at {offset}, behind number {number} at {earlier}");
+                let sentence = format!(
+                    "was acknowledged in {name} at offset {offset}, after the producer's later record number {number} at offset {earlier}"
+                );
                 found.push(Violation::new(Check::Ord, audit.time, id.to_string(), sentence));
                 return;
             }

@@ -61,8 +61,10 @@ pub(crate) fn shown(
     let promised = ledger.partitions[partition].acknowledged.get(&offset).map(|promise| promise.id);
     let sentence = match promised {
         _ if is_excused(ledger, pipeline) => return,
-        _ if times > 1 => format!("{first} is processed {times} times (now as {id})"),
-        Some(promised) if promised != id => format!("{id} is processed, and {promised} stands there"),
+        _ if times > 1 => format!("record {first} was processed {times} times (now as {id})"),
+        Some(promised) if promised != id => {
+            format!("record {id} was processed, but the log holds record {promised}")
+        }
         _ => return,
     };
     let object = format!("group {}, {} offset {offset}", pipeline.group, ledger.partitions[partition].name);

@@ -11,10 +11,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
         for (offset, Promise { id, .. }) in facts.seen.range(log.start..) {
             let sentence = match log.at(*offset) {
                 Some(there) if there == *id => continue,
-                Some(there) => format!("a consumer was given {id}, and now {there} stands there"),
+                Some(there) => format!("a consumer read record {id}, but the log now holds record {there}"),
                 None if facts.is_compacted => continue,
                 None => format!(
-                    "a consumer was given {id}, and it is gone; the log is [{}, {})",
+                    "a consumer read record {id}, which is now missing; the log holds offsets [{}, {})",
                     log.start, log.end
                 ),
             };

@@ -42,20 +42,23 @@ impl Outstanding {
     pub fn answered(&mut self, ledger: &mut Ledger, now: Time, id: ConnId, reply: &Reply) -> bool {
         let object = || format!("connection {}", id.0);
         let Some(requests) = self.connections.get_mut(&id) else {
-            let sentence = format!("a reply to a connection that is not open: {:?}", reply.api_key);
+            let sentence = format!("a {} response was sent on a closed connection", reply.api_key.name());
             ledger.violate(Check::Reply, now, object(), sentence);
             return false;
         };
         match requests.pop_front() {
             Some((asked, _)) if asked == reply.correlation_id => true,
             Some((asked, _)) => {
-                let sentence =
-                    format!("request {} was answered where {asked} was next", reply.correlation_id);
+                let sentence = format!(
+                    "the response to request {} was sent before the response to request {asked}",
+                    reply.correlation_id
+                );
                 ledger.violate(Check::Reply, now, object(), sentence);
                 false
             }
             None => {
-                let sentence = format!("request {} was answered and nobody had asked", reply.correlation_id);
+                let sentence =
+                    format!("a response was sent for request {}, which no client sent", reply.correlation_id);
                 ledger.violate(Check::Reply, now, object(), sentence);
                 false
             }

@@ -48,11 +48,17 @@ pub(super) fn check_log(
             continue;
         }
         if let Some(older) = there.first().filter(|other| *other < offset) {
-            let what = if id.is_tombstone() { "has deleted the key" } else { "has replaced it" };
-            return Some((*older, format!("is there, and {id}, which {what} at {offset}, is gone")));
+            let what = if id.is_tombstone() { "deleted the key" } else { "has replaced it" };
+            return Some((
+                *older,
+                format!("is still in the log, but record {id}, which {what} at offset {offset}, was removed"),
+            ));
         }
         if !id.is_tombstone() && !successors.may_have_deleted(key, *offset) {
-            return Some((*offset, format!("{id} was the newest record of its key, and is gone")));
+            return Some((
+                *offset,
+                format!("record {id} was the latest record of its key, but compaction removed it"),
+            ));
         }
     }
     None

@@ -10,6 +10,7 @@ use klamm_wire::messages::{Request as Body, Response};
 
 use super::Check;
 use crate::clock::Time;
+use crate::describe::plain;
 use crate::ledger::Ledger;
 
 /// A group, a partition, and the epoch of their state.
@@ -79,9 +80,10 @@ pub(crate) fn answered(ledger: &mut Ledger, now: Time, connection: ConnId, reply
         if let Some((_, newest)) = written.filter(|(_, newest)| leader_epoch < *newest)
             && !ledger.has_lost_share_states()
         {
-            let sentence =
-                format!("a write of leader epoch {leader_epoch} is taken after epoch {newest} has begun");
-            ledger.violate(Check::Shr, now, format!("group {group}, {partition:?}"), sentence);
+            let sentence = format!(
+                "the share coordinator accepted a write from stale leader epoch {leader_epoch} after epoch {newest} had started"
+            );
+            ledger.violate(Check::Shr, now, format!("group {group}, {}", plain(&partition)), sentence);
         }
         let newest =
             ledger.share_accesses.newest.entry((group, partition, state_epoch)).or_insert(leader_epoch);

@@ -101,11 +101,11 @@ pub(crate) fn given(
         if given.deliveries > limit {
             found.push((
                 offset,
-                format!("given for the {}th time, and {limit} are allowed", given.deliveries),
+                format!("was delivered {} times, but the limit is {limit}", given.deliveries),
             ));
         }
         if facts.done.get(&offset).is_some_and(|done| *done < given.sent) {
-            let what = "is given to somebody who asked after a member was told that it is done";
+            let what = "was delivered again after its acknowledgement was confirmed";
             found.push((offset, format!("{what} ({})", line.member)));
         }
         // The answer was long on its way: its lock may be over, or its connection, and the record somebody else's by right.
@@ -118,7 +118,8 @@ pub(crate) fn given(
         let Some(before) = facts.holders.insert(offset, holder.clone()) else { continue };
         let is_same_leader = before.line.node == holder.line.node && led_since < before.asked_at;
         if before.line.member != holder.line.member && now < before.certain_until && is_same_leader {
-            let sentence = format!("{} and {} hold it at once", before.line.member, holder.line.member);
+            let sentence =
+                format!("{} and {} hold its lock at the same time", before.line.member, holder.line.member);
             facts.suspicions.push(Suspicion { line: before.line, since: now, sentence });
         }
     }
@@ -188,7 +189,7 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
     let facts = facts.clone();
     if start < before {
         let object = object(ledger, group, partition, start);
-        let sentence = format!("the group goes back to here from {before}");
+        let sentence = format!("the group's start offset decreased to this offset from {before}");
         ledger.violate(Check::Shr, now, object, sentence);
     }
     let Some((first, _)) = facts.given.first_key_value() else { return };
@@ -205,7 +206,7 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
     });
     if let Some(offset) = missing.map(|(offset, _)| *offset).next() {
         let object = object(ledger, group, partition, offset);
-        let sentence = format!("the group is at {start}, and nobody was ever given this");
+        let sentence = format!("the group's start offset is {start}, but this record was never delivered");
         ledger.violate(Check::Shr, now, object, sentence);
     }
 }

@@ -11,6 +11,7 @@ use klamm_core::sorted::SortedMap;
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 
 /// What a transaction has come to, as far as its producer knows.
@@ -40,10 +41,10 @@ impl Outcome {
 impl core::fmt::Display for Outcome {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.write_str(match self {
-            Self::Open => "nobody was asked to commit it",
+            Self::Open => "its commit was never requested",
             Self::Committed => "it was committed",
             Self::Aborted => "it was aborted",
-            Self::Unknown => "nobody was told what has become of it",
+            Self::Unknown => "its outcome is unknown to the producer",
         })
     }
 }
@@ -101,7 +102,12 @@ pub(crate) fn check_open(
         return ledger.coverage.hit(Point::GhostMarker);
     }
     let object = format!("transaction {number} of {}", transactor.id);
-    ledger.violate(Check::Abr, now, object, format!("{}, and it shows", transaction.outcome));
+    ledger.violate(
+        Check::Abr,
+        now,
+        object,
+        format!("{}, but its records are visible with read_committed", transaction.outcome),
+    );
 }
 
 /// Holds what was read against what was told: `shown` says for each partition which transactions show, and how often.
@@ -121,13 +127,21 @@ pub(crate) fn check(
         let (some, all) = (times.iter().any(|times| *times > 0), times.iter().all(|times| *times > 0));
         let object = format!("transaction {number} of {}", transactor.id);
         if times.iter().any(|times| *times > 1) {
-            ledger.violate(Check::Dup, now, object.clone(), format!("its records are there {times:?} times"));
+            ledger.violate(
+                Check::Dup,
+                now,
+                object.clone(),
+                format!("its records are duplicated; copies per partition: {}", plain(&times)),
+            );
         }
         let outcome = transaction.outcome;
         match outcome.breaks(some, all) {
             Some(_) if transaction.has_met_ghost(ledger) => ledger.coverage.hit(Point::GhostMarker),
             Some(check) => {
-                let sentence = format!("{outcome}, and it shows in its partitions so often: {times:?}");
+                let sentence = format!(
+                    "{outcome}, but it is not visible in all of its partitions; copies per partition: {}",
+                    plain(&times)
+                );
                 ledger.violate(check, now, object, sentence);
             }
             None => {}

@@ -214,8 +214,9 @@ impl Chronicle {
         let clients =
             clients.map(|(client, what)| format!("{{\"name\":\"c{client}\",\"is\":{}}}", quoted(what)));
         format!(
-            "{{\"format\":\"{FORMAT}\",\"version\":{VERSION},\"klamm\":\"{}\",\"run\":{},\"machines\":[{}],\"clients\":[{}]}}\n",
+            "{{\"format\":\"{FORMAT}\",\"version\":{VERSION},\"klamm\":\"{}\",\"commit\":{},\"run\":{},\"machines\":[{}],\"clients\":[{}]}}\n",
             env!("CARGO_PKG_VERSION"),
+            crate::commit::get().map_or("null".to_owned(), quoted),
             quoted(about),
             machines.collect::<Vec<_>>().join(","),
             clients.collect::<Vec<_>>().join(",")

@@ -56,6 +56,18 @@ enum Operation {
     Learn(Str),
 }
 
+impl core::fmt::Display for Operation {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        match self {
+            Self::Create(topic) => write!(f, "create topic {}", topic.name),
+            Self::Grow(topic, count) => write!(f, "grow topic {topic} to {count} partitions"),
+            Self::Delete(topic) => write!(f, "delete topic {topic}"),
+            Self::DeleteRecords(_, offset) => write!(f, "delete the records below offset {offset}"),
+            Self::Learn(topic) => write!(f, "describe topic {topic}"),
+        }
+    }
+}
+
 /// The administrator of the workload.
 #[derive(Clone, Debug)]
 pub struct Admin {
@@ -298,7 +310,8 @@ impl Admin {
             }
             Err(error) => {
                 if !ledger.damaged {
-                    let sentence = format!("{operation:?} was refused with {}", error.name());
+                    let sentence =
+                        format!("the valid request to {operation} was rejected with {}", error.name());
                     ledger.violate(Check::Meta, now, "admin", sentence);
                 }
                 self.current = None;
@@ -331,7 +344,8 @@ pub(crate) fn on_records_deleted(
     ledger.start_told(now, partition, low_watermark, stamp);
     if low_watermark < offset {
         let object = ledger.partitions[partition].name.to_string();
-        let sentence = format!("records below {offset} are gone, and the low watermark is {low_watermark}");
+        let sentence =
+            format!("records below offset {offset} were deleted, but the low watermark is {low_watermark}");
         ledger.violate(Check::Reply, now, object, sentence);
     }
     let facts = &mut ledger.partitions[partition];
@@ -386,7 +400,11 @@ impl SimClient for Admin {
     }
 
     fn describe(&self) -> String {
-        format!("admin with {:?} under way and {} topics to create", self.current, self.to_create.len())
+        let doing = self
+            .current
+            .as_ref()
+            .map_or("idle".to_owned(), |(operation, _)| format!("trying to {operation}"));
+        format!("admin: {doing}; topics left to create: {}", self.to_create.len())
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

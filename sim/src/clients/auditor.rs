@@ -13,6 +13,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::{Check, metadata};
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId, Told};
 use crate::network::{NodeId, Stamp};
 
@@ -280,7 +281,7 @@ impl Auditor {
         let stranger = self.audit.topics.keys().find(|name| !ledger.topics.contains_key(*name));
         if let Some(name) = stranger.filter(|_| !ledger.damaged) {
             let object = format!("topic {name}");
-            ledger.violate(Check::Meta, now, object, "is there, and nobody asked for it");
+            ledger.violate(Check::Meta, now, object, "exists, but no client created it");
         }
     }
 
@@ -326,7 +327,7 @@ impl Auditor {
         let stuck = empty && next < end;
         if stuck && !ledger.damaged {
             let object = format!("{} offset {next}", ledger.partitions[partition].name);
-            let sentence = format!("nothing can be read here, and the log ends at {end}");
+            let sentence = format!("a fetch returns no records, although the log ends at {end}");
             ledger.violate(Check::Ack, now, object, sentence);
         }
         self.stage = if stuck || next >= end {
@@ -364,7 +365,7 @@ impl SimClient for Auditor {
     }
 
     fn describe(&self) -> String {
-        format!("auditor at {:?}", self.stage)
+        format!("auditor: stage {}", plain(&self.stage))
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

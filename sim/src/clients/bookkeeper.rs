@@ -23,6 +23,7 @@ use super::{ClientEffect, ClientInput, SimClient, offsets};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
 use crate::random::Stream;
@@ -254,7 +255,7 @@ impl Bookkeeper {
         if let Some(told) = self.told.take().filter(|_| commits) {
             let object = format!("group {GROUP}, {}", ledger.partitions[self.config.partition].name);
             let sentence = format!(
-                "offset {told} was told to be stable while a transaction was open that has replaced it by {}",
+                "offset {told} was returned as stable while an open transaction had committed offset {}",
                 self.offset
             );
             ledger.violate(Check::Grp, now, object, sentence);
@@ -273,7 +274,8 @@ impl Bookkeeper {
             self.decided = None;
         } else if offset != decided {
             let object = format!("group {GROUP}, {}", ledger.partitions[self.config.partition].name);
-            let sentence = format!("offset {offset} is there, and transactions have decided on {decided}");
+            let sentence =
+                format!("the coordinator returns offset {offset}, but transactions committed {decided}");
             ledger.violate(Check::Grp, now, object, sentence);
         }
         if self.ending {
@@ -374,7 +376,12 @@ impl SimClient for Bookkeeper {
 
     fn describe(&self) -> String {
         let Self { step, producer, offset, decided, .. } = self;
-        format!("bookkeeper: {step:?} of offset {offset}, producer {producer:?}, decided {decided:?}")
+        format!(
+            "bookkeeper: {} of offset {offset}, producer {}, decided {}",
+            plain(&step),
+            plain(&producer),
+            plain(&decided)
+        )
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

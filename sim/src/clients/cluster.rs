@@ -160,7 +160,11 @@ impl<P> Cluster<P> {
         response: &Response,
         ledger: &mut Ledger,
     ) {
-        let sentence = format!("{asked:?} was answered by {:?}", response.api_key());
+        let sentence = format!(
+            "the request to {asked} got a {} response",
+            response.api_key().name(),
+            asked = crate::describe::plain(&asked)
+        );
         ledger.violate(Check::Reply, now, self.client_id.to_string(), sentence);
     }
 
@@ -559,8 +563,9 @@ fn check_in_sync(now: Time, answer: &MetadataResponse, client: &Str, ledger: &mu
             if let Some(id) = partition.isr_nodes.iter().find(|id| !is_alive(id)) {
                 let (index, leader) = (partition.partition_index, partition.leader_id);
                 let object = format!("{}-{index}", topic.name.as_deref().unwrap_or_default());
-                let sentence =
-                    format!("{client} is told that {leader} leads and {id} is in sync, which is not alive");
+                let sentence = format!(
+                    "{client} got metadata with leader {leader} and broker {id} in the ISR, but that broker is not online"
+                );
                 ledger.violate(Check::Meta, now, object, sentence);
             }
         }

@@ -238,7 +238,10 @@ impl SimClient for Committer {
     }
 
     fn describe(&self) -> String {
-        format!("{} with {:?} to confirm", self.cluster.client_id(), self.unconfirmed)
+        match self.unconfirmed {
+            Some((_, offset)) => format!("{}: committing offset {offset}", self.cluster.client_id()),
+            None => format!("{}: idle", self.cluster.client_id()),
+        }
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -27,6 +27,7 @@ use crate::checkers::consumers::{self, Given, Moment};
 use crate::checkers::groups::Membership;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
 use crate::random::Stream;
@@ -382,7 +383,8 @@ impl Consumer {
                     error => {
                         if joined && error == ErrorCode::FENCED_MEMBER_EPOCH {
                             let object = format!("group {}", self.me.group);
-                            let sentence = format!("{} joins anew, and is fenced", self.me.member_id);
+                            let sentence =
+                                format!("{} rejoined the group, but was fenced", self.me.member_id);
                             ledger.violate(Check::Grp, now, object, sentence);
                         }
                         self.on_refused(now, error, ledger);
@@ -627,9 +629,9 @@ impl SimClient for Consumer {
     fn describe(&self) -> String {
         let Self { me, owned, giving_up, complete, .. } = self;
         let Membership { group, generation, member_id, .. } = me;
-        let what = if giving_up.is_some() { ", gives up some" } else { "" };
+        let what = if giving_up.is_some() { ", revoking some partitions" } else { "" };
         let whole = if *complete { "complete" } else { "not complete" };
-        format!("{member_id} of {group} ({whole}) in epoch {generation}: owns {owned:?}{what}")
+        format!("{member_id} of {group} ({whole}) in epoch {generation}: owns {}{what}", plain(&owned))
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

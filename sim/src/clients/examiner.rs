@@ -99,7 +99,7 @@ impl Examiner {
         }
         let Some(place) = place else {
             let object = format!("{} offset {}", record.partition, record.offset);
-            return ledger.violate(Check::Exo, now, object, "no worker writes that");
+            return ledger.violate(Check::Exo, now, object, "no worker wrote this record");
         };
         let outputs = self.outputs(ledger);
         let pipeline = Pipeline { group: &self.config.group, inputs: &self.config.inputs, outputs: &outputs };
@@ -167,7 +167,7 @@ impl SimClient for Examiner {
         match self.missing {
             Some((partition, offset)) => {
                 format!(
-                    "{group} has processed {count} records, and not offset {offset} of partition {partition}"
+                    "{group} has processed {count} records, but not offset {offset} of partition {partition}"
                 )
             }
             None => format!("{group} has processed {count} records"),

@@ -194,7 +194,7 @@ impl Glutton {
                 }
                 self.has_taken(node, Taken { answered: now, ..taken }, ledger);
             }
-            (_, other) => self.cluster.answered_amiss(now, &"a question about quotas", other, ledger),
+            (_, other) => self.cluster.answered_amiss(now, &"a quota request", other, ledger),
         }
     }
 
@@ -215,7 +215,7 @@ impl Glutton {
         taken.push_back(new);
         if is_early {
             let sentence = format!(
-                "node {node} has given {total} in ten seconds, with a quota of {rate} in one, and more without a wait of {wait_ms} ms"
+                "node {node} served {total} in ten seconds with a quota of {rate} per second, and served more without throttling for {wait_ms} ms"
             );
             ledger.violate(Check::Auth, now, self.describe(), sentence);
         }

@@ -17,6 +17,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::Ledger;
 use crate::network::{Link, NodeId};
 use crate::random::Stream;
@@ -188,7 +189,7 @@ impl Guest {
                 let ended = until.map(|until| until.after_nanos(self.drift_ns));
                 let is_late = ended.is_some_and(|ended| asked_at.is_some_and(|at| at > ended));
                 if is_late {
-                    let sentence = "is served although the login has ended, and was not renewed";
+                    let sentence = "was served after the SASL session expired without re-authentication";
                     ledger.violate(Check::Auth, now, self.describe(), sentence);
                 }
                 self.pause(now);
@@ -273,7 +274,7 @@ impl SimClient for Guest {
     }
 
     fn describe(&self) -> String {
-        format!("{} {:?}", name_of(self.config.user), self.state)
+        format!("{} {}", name_of(self.config.user), plain(&self.state))
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -14,6 +14,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::Ledger;
 use crate::network::NodeId;
 use crate::random::Stream;
@@ -141,7 +142,11 @@ impl Juggler {
                 self.cluster.change_contact();
             }
             error => {
-                let sentence = format!("{step:?} was refused with {}", error.name());
+                let sentence = format!(
+                    "the valid request to {step} was rejected with {}",
+                    error.name(),
+                    step = plain(&step)
+                );
                 ledger.violate(Check::Meta, now, "juggler", sentence);
             }
         }
@@ -181,7 +186,7 @@ impl SimClient for Juggler {
     }
 
     fn describe(&self) -> String {
-        format!("juggler with {:?} of {:?} to do", self.steps, self.current)
+        format!("juggler: remaining steps {} for {}-{}", plain(&self.steps), self.current.0, self.current.1)
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

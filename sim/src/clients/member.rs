@@ -13,6 +13,7 @@ use super::{ClientEffect, ClientInput, SimClient, classic};
 use crate::checkers::groups::{self, Known, Membership};
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
 use crate::random::Stream;
@@ -366,7 +367,14 @@ impl SimClient for Member {
 
     fn describe(&self) -> String {
         let Self { me, step, owned, .. } = self;
-        format!("{} of {} in generation {}: {step:?}, owns {owned:?}", me.member_id, me.group, me.generation)
+        format!(
+            "{} of {} in generation {}: {step}, owns {owned}",
+            me.member_id,
+            me.group,
+            me.generation,
+            step = plain(&step),
+            owned = plain(&owned)
+        )
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -10,6 +10,7 @@ use super::{ClientEffect, ClientInput, SimClient, settings};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::NodeId;
 use crate::random::Stream;
@@ -170,7 +171,11 @@ impl Mover {
                 self.cluster.change_contact();
             }
             (operation, error) => {
-                let sentence = format!("{operation:?} was refused with {}", error.name());
+                let sentence = format!(
+                    "the valid request to {operation} was rejected with {}",
+                    error.name(),
+                    operation = plain(&operation)
+                );
                 ledger.violate(Check::Meta, now, "mover", sentence);
             }
         }
@@ -221,7 +226,7 @@ impl SimClient for Mover {
     }
 
     fn describe(&self) -> String {
-        format!("mover with {:?} under way, throttled: {}", self.current, self.throttled)
+        format!("mover: pending request {}, throttled: {}", plain(&self.current), self.throttled)
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

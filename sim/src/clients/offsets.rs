@@ -171,7 +171,7 @@ pub(super) fn read_back(
     for asked in before {
         let partition = asked.0;
         let Some(data) = find(answer, partition, ledger) else {
-            let sentence = format!("an offset fetch was answered without partition {partition}");
+            let sentence = format!("an OffsetFetch response lacks partition {partition}");
             ledger.violate(Check::Reply, now, group.to_string(), sentence);
             return Err(Unread::Again);
         };

@@ -12,6 +12,7 @@ use klamm_wire::{ApiKey, Str};
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient};
 use crate::clock::Time;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::NodeId;
 
@@ -121,7 +122,7 @@ impl Prober {
     fn see_cluster(&mut self, answer: &MetadataResponse, ledger: &Ledger) -> Result<Stage, String> {
         let listed = |id: &&BrokerId| answer.brokers.iter().any(|broker| broker.node_id == **id);
         if let Some(id) = self.config.brokers.iter().find(|id| !listed(id)) {
-            return Err(format!("broker {id} is not let in"));
+            return Err(format!("broker {id} is fenced"));
         }
         for partition in &self.config.partitions {
             let name = &ledger.partitions[*partition].name;
@@ -130,7 +131,7 @@ impl Prober {
             let data = data.into_iter().find(|data| data.partition_index == name.partition);
             if !data.is_some_and(|data| self.config.core.contains(&data.leader_id)) {
                 let state = data.map(|data| (data.leader_id, data.leader_epoch, data.isr_nodes.clone()));
-                return Err(format!("{name} has no leader (leader, epoch, ISR: {state:?})"));
+                return Err(format!("{name} has no leader (leader, epoch, ISR: {})", plain(&state)));
             }
         }
         self.led.clear();
@@ -159,7 +160,11 @@ impl Prober {
                     && self.led.contains(&(topic.name.clone(), partition.partition_index))
             };
             if let Some(partition) = topic.partitions.iter().find(can_end) {
-                return Err(format!("a reassignment of {} is under way: {partition:?}", topic.name));
+                return Err(format!(
+                    "a reassignment of {} is under way: {partition}",
+                    topic.name,
+                    partition = plain(&partition)
+                ));
             }
         }
         Ok(Stage::Done)
@@ -198,7 +203,7 @@ impl SimClient for Prober {
     }
 
     fn describe(&self) -> String {
-        format!("prober at {:?}: {}", self.stage, self.missing)
+        format!("prober at {}: {}", plain(&self.stage), self.missing)
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -436,7 +436,7 @@ impl Producer {
             .enumerate()
             .find(|(_, (topic, partition))| partition.index == name.partition && is_topic(topic));
         let Some((place, (_, partition))) = found else {
-            let sentence = "a produce was answered without this partition";
+            let sentence = "a Produce response lacks this partition";
             return ledger.violate(Check::Reply, now, name.to_string(), sentence);
         };
         let LeaderIdAndEpoch { leader_id, leader_epoch } = partition.current_leader;
@@ -511,7 +511,7 @@ impl Producer {
                 if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && stands && !ledger.damaged {
                     // The batches before were acknowledged and still have to be there.
                     let object = format!("{} in {}", self.id(first), ledger.partitions[partition].name);
-                    let sentence = "is next in line and was refused as out of order";
+                    let sentence = "has the next sequence number, but was rejected as out of order";
                     ledger.violate(Check::Dup, now, object, sentence);
                 }
                 if sealed.times_sent == 1 && error != ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER {
@@ -581,7 +581,7 @@ impl SimClient for Producer {
 
     fn describe(&self) -> String {
         let waiting = self.waiting();
-        format!("{} (acks {}) with {waiting} batches to go", self.cluster.client_id(), self.config.acks)
+        format!("{} (acks {}): {waiting} batches pending", self.cluster.client_id(), self.config.acks)
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

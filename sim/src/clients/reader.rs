@@ -14,6 +14,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId, Promise};
 use crate::network::{NodeId, Stamp};
 use crate::random::Stream;
@@ -362,8 +363,10 @@ impl Reader {
                     Some(index) => self.on_partition(now, node, index, data, stamp, ledger),
                     None => {
                         let sentence = format!(
-                            "a fetch was answered with partition {} of {}{:?}",
-                            data.partition_index, topic.topic, topic.topic_id
+                            "a Fetch response has the unrequested partition {} of {}{}",
+                            data.partition_index,
+                            topic.topic,
+                            plain(&topic.topic_id)
                         );
                         ledger.violate(Check::Reply, now, self.cluster.client_id().to_string(), sentence);
                     }
@@ -484,7 +487,8 @@ impl Reader {
         }
         if let Some((offset, Promise { id, .. })) = facts.acknowledged.range(from..to).next() {
             let object = format!("{} offset {offset}", facts.name);
-            let sentence = format!("a consumer that had read up to {from} was given {to} next, past {id}");
+            let sentence =
+                format!("a consumer at offset {from} received offset {to} next, skipping record {id}");
             ledger.violate(Check::Vis, now, object, sentence);
         }
     }
@@ -534,7 +538,7 @@ impl SimClient for Reader {
 
     fn describe(&self) -> String {
         let busy: Vec<usize> = (0..self.sources.len()).filter(|node| self.sources[*node].busy).collect();
-        format!("{} waits for answers of {busy:?}", self.cluster.client_id())
+        format!("{}: pending fetches from nodes: {busy}", self.cluster.client_id(), busy = plain(&busy))
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -27,6 +27,7 @@ use super::{ClientEffect, ClientInput, SimClient, settings};
 use crate::checkers::shares::{self, Given, Line};
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp};
 use crate::random::Stream;
@@ -657,7 +658,9 @@ impl SimClient for Sharer {
         let sessions: Vec<_> = sessions.iter().map(|(node, it)| (node, it.epoch, it.busy)).collect();
         let held = held.len();
         format!(
-            "{member} of {group} in epoch {epoch}: assigned {assigned:?}, holds {held}, sessions {sessions:?}"
+            "{member} of {group} in epoch {epoch}: assigned {}, holds {held}, sessions {}",
+            plain(&assigned),
+            plain(&sessions)
         )
     }
 

@@ -27,6 +27,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::transactions::{self, Outcome, Transaction};
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId, Told};
 use crate::network::NodeId;
 use crate::random::Stream;
@@ -615,7 +616,13 @@ impl SimClient for Transactor {
     fn describe(&self) -> String {
         let Self { step, producer, positions, .. } = self;
         let open = self.transactions.len();
-        format!("{}: {step:?} of transaction {open}, producer {producer:?}, positions {positions:?}", self.id)
+        format!(
+            "{}: {step} of transaction {open}, producer {producer}, positions {positions}",
+            self.id,
+            step = plain(&step),
+            producer = plain(&producer),
+            positions = plain(&positions)
+        )
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -23,6 +23,7 @@ use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::ledger::{Ledger, VoterChange};
 use crate::network::NodeId;
 use crate::random::Stream;
@@ -215,7 +216,7 @@ impl VoterOperator {
             (change, ErrorCode::NONE) => {
                 if waits && !ledger.damaged && !ledger.voters.was_made(asked_at, change) {
                     let sentence =
-                        format!("{change:?} was confirmed, and no such voters were ever committed");
+                        format!("the voter change {} was confirmed, but never committed", plain(&change));
                     ledger.violate(Check::Meta, now, "voters", sentence);
                 }
                 ledger.coverage.hit(match change {
@@ -235,7 +236,11 @@ impl VoterOperator {
             // A majority may have lost its disks, and with them that voters stood in the log.
             (_, ErrorCode::UNSUPPORTED_VERSION) if ledger.damaged => {}
             (change, error) => {
-                let sentence = format!("{change:?} was refused with {}", error.name());
+                let sentence = format!(
+                    "the voter change {change} was rejected with {}",
+                    error.name(),
+                    change = plain(&change)
+                );
                 ledger.violate(Check::Meta, now, "voters", sentence);
             }
         }
@@ -247,8 +252,7 @@ impl VoterOperator {
                 self.are_recorded = true;
                 ledger.coverage.hit(Point::VotersRecorded);
                 if !ledger.damaged && !ledger.voters.are_recorded() {
-                    let sentence =
-                        "kraft.version 1 was confirmed, and nobody has ever written down who votes";
+                    let sentence = "kraft.version 1 was confirmed, but no voters record was committed";
                     ledger.violate(Check::Meta, now, "voters", sentence.to_owned());
                 }
             }
@@ -262,7 +266,7 @@ impl VoterOperator {
                 self.cluster.change_contact();
             }
             error => {
-                let sentence = format!("kraft.version 1 was refused with {}", error.name());
+                let sentence = format!("kraft.version 1 was rejected with {}", error.name());
                 ledger.violate(Check::Meta, now, "voters", sentence);
             }
         }
@@ -285,7 +289,8 @@ impl VoterOperator {
         if self.ending {
             self.done = voters.keys().eq(&self.config.target)
                 && voters.iter().all(|(id, directory)| is_present(ledger, *id, *directory));
-            self.missing = format!("{:?} to vote, and {:?} do", self.config.target, voters.keys());
+            self.missing =
+                format!("the voters {} (currently {})", plain(&self.config.target), plain(&voters.keys()));
             self.next_at = now;
         }
         self.voters = Some(voters);

@@ -124,7 +124,7 @@ impl Warden {
         let error = match response {
             Response::CreateAcls(answer) => answer.results.first().map(|result| result.error_code),
             Response::DeleteAcls(answer) => answer.filter_results.first().map(|result| result.error_code),
-            response => return self.cluster.answered_amiss(now, &"a change of rules", response, ledger),
+            response => return self.cluster.answered_amiss(now, &"an ACL change", response, ledger),
         };
         match error.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR) {
             ErrorCode::NONE => ledger.coverage.hit(Point::AccessChanged),
@@ -133,7 +133,7 @@ impl Warden {
                 self.cluster.change_contact();
             }
             error => {
-                let sentence = format!("a change of access rules was refused with {}", error.name());
+                let sentence = format!("an ACL change was rejected with {}", error.name());
                 ledger.violate(Check::Auth, now, "warden", sentence);
             }
         }
@@ -172,7 +172,7 @@ impl SimClient for Warden {
     }
 
     fn describe(&self) -> String {
-        format!("warden of {} rules", self.rules.len())
+        format!("warden: manages {} ACLs", self.rules.len())
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -2,6 +2,7 @@
 
 use super::{Blow, FaultKind, Mix, nothing_to_ease, pick_connection};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::network::Direction;
 use crate::random::Stream;
 use crate::world::World;
@@ -30,5 +31,5 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
         world.ledger.coverage.add(point, lost);
     }
     world.hit(Point::HalfOpen);
-    Blow::once(format!("c{connection} {directions:?}"))
+    Blow::once(format!("c{connection} {}", plain(&directions)))
 }

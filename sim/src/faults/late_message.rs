@@ -7,6 +7,7 @@ use klamm_core::edge::Purpose;
 
 use super::{Blow, FaultKind, Mix};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::failover::End;
 use crate::network::{Caller, Direction, NodeId};
 use crate::random::Stream;
@@ -47,7 +48,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
         // There are always fetches, and all records wait for them.
         if random.chance(if purpose == Purpose::Replica { 150_000 } else { 600_000 }) {
             world.faults.delays.insert(purpose, delay);
-            texts.push(format!("{purpose:?} {direction:?} for {lasts_ms} ms"));
+            texts.push(format!("{} {} for {lasts_ms} ms", plain(&purpose), plain(&direction)));
         }
     }
     if texts.is_empty() { None } else { Blow::once(format!("the next for {}", texts.join(", "))) }
@@ -60,7 +61,7 @@ pub(crate) fn delay_request(world: &mut World, index: usize) {
     let Some(delay) = world.faults.delays.remove(&channel.purpose) else { return };
     world.network.stall(index, delay.direction, world.now().after_ms(delay.lasts_ms));
     world.hit(Point::Stall);
-    world.tell(|| format!("** c{index} for {:?} is late now", channel.purpose));
+    world.tell(|| format!("** c{index} for {} is late now", plain(&channel.purpose)));
     let Some(at) = delay.meanwhile_ms.map(|wait_ms| world.now().after_ms(wait_ms)) else { return };
     match channel.purpose {
         Purpose::Isr => {}

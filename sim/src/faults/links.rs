@@ -1,6 +1,7 @@
 //! What faults of links have in common: who there is, and what is wrong with the links that are hit.
 
 use super::{Blow, FaultKind, Mix, find};
+use crate::describe::plain;
 use crate::network::{Host, Links, NodeId, Trouble};
 use crate::random::Stream;
 use crate::world::World;
@@ -82,7 +83,7 @@ pub(super) fn disturb(
     let cause = find(fault).expect("a fault of the table");
     let change = world.network.trouble(world.now(), cause, links, trouble, random);
     world.on_links_changed(change, random);
-    Blow::lasting(format!("{text}: {trouble:?} for {lasts_ms} ms"), lasts_ms)
+    Blow::lasting(format!("{text}: {} for {lasts_ms} ms", plain(&trouble)), lasts_ms)
 }
 
 /// The links that the fault of this name has disturbed are whole again.

@@ -60,7 +60,7 @@ pub(crate) use late_message::{abandon, delay_request};
 pub(crate) use overtaken::restart;
 use rolling_restart::Rolling;
 pub(crate) use rolling_restart::roll;
-pub use wanted::{Wanted, When, nanos};
+pub use wanted::{Wanted, When, duration, nanos};
 
 /// Which runs a fault belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -187,7 +187,7 @@ pub fn find(name: &str) -> Option<usize> {
 
 /// Whether a run can be done without this: a fault, or the draw which of them there are.
 pub fn can_be_left_out(name: &str) -> bool {
-    name == SWARM || find(name).is_some()
+    name == SWARM || name == crate::run::AUDIT_POWER_LOSS || find(name).is_some()
 }
 
 /// A strike that has happened.
@@ -236,6 +236,8 @@ pub struct Faults {
     pub decisions: Vec<Decision>,
     /// Turns that are left out: index into the table, and how often the fault had its turn before.
     pub(crate) left_out: BTreeSet<(usize, u32)>,
+    /// The faults that the seed draws are skipped until the cluster has started.
+    pub(crate) spares_start_up: bool,
     pub(crate) rolling: Option<Rolling>,
     /// What becomes of the next requests between nodes.
     delays: SortedMap<Purpose, late_message::Delay>,
@@ -293,7 +295,10 @@ impl World {
         let (fault, turn) = (active.fault, active.turns);
         active.turns += 1;
         let is_left_out = self.faults.left_out.contains(&(fault, turn));
-        let blow = if is_left_out {
+        let is_early = self.faults.spares_start_up && self.start_up.is_none();
+        let blow = if is_early && matches!(active.rhythm, Rhythm::Drawn(_)) {
+            None
+        } else if is_left_out {
             // It strikes another world, so that it draws what it would have drawn, and later turns are what they were.
             (TABLE[fault].strike)(&mut self.clone(), &mut active.random);
             None

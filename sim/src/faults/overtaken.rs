@@ -7,6 +7,7 @@ use klamm_core::edge::Purpose;
 
 use super::{Blow, FaultKind, Mix, links, nothing_to_ease, pick_by_kind};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::failover::End;
 use crate::network::{Caller, Direction, NodeId};
 use crate::random::Stream;
@@ -29,7 +30,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let lasts_ms = random.scaled(300, 12_000);
     world.network.stall(connection, direction, world.now().after_ms(lasts_ms));
     world.hit(Point::Stall);
-    let mut text = format!("c{connection} for {purpose:?} {direction:?} for {lasts_ms} ms");
+    let mut text = format!("c{connection} for {} {} for {lasts_ms} ms", plain(&purpose), plain(&direction));
     let others = links::shuffled_nodes(world, random).into_iter().find(|node| !ends.contains(node));
     if let Some(node) = others.filter(|_| random.chance(700_000)) {
         let mut at_ms = random.scaled(1, lasts_ms);

@@ -2,6 +2,7 @@
 
 use super::{Blow, FaultKind, Mix, nothing_to_ease, pick_connection};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::network::Direction;
 use crate::random::Stream;
 use crate::world::World;
@@ -23,5 +24,5 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let lasts_ms = random.scaled(1, 6_000);
     world.network.stall(connection, direction, world.now().after_ms(lasts_ms));
     world.hit(Point::Stall);
-    Blow::once(format!("c{connection} {direction:?} for {lasts_ms} ms"))
+    Blow::once(format!("c{connection} {} for {lasts_ms} ms", plain(&direction)))
 }

@@ -58,7 +58,7 @@ pub fn nanos(text: &str) -> Option<u64> {
 }
 
 /// The shortest text of a number of nanoseconds that [`nanos`] reads.
-fn duration(nanos: u64) -> String {
+pub fn duration(nanos: u64) -> String {
     let units = [("s", SECOND), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
     let whole =
         units.into_iter().find(|(_, size)| nanos.is_multiple_of(*size)).expect("the last one always is");

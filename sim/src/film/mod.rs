@@ -3,20 +3,24 @@
 //! Nobody pays for it who does not ask: a run is done again to be filmed, and ends with the digest it had. What is kept
 //! is bounded, however long a run is: the oldest messages go, and samples lie further apart.
 
+mod moves;
 mod samples;
 pub(crate) mod words;
 
 use std::collections::VecDeque;
 
+use klamm_core::config::FlushPolicy;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_wire::ApiKey;
 
-use crate::checkers::Violation;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
+use crate::ledger::LostRecords;
 use crate::network::{Direction, Host, NodeId, Packet};
 use crate::world::World;
 
+pub use moves::Move;
 pub use samples::{PartitionSample, ReplicaSample, Sample};
 
 /// Messages that are kept.
@@ -113,8 +117,16 @@ pub struct Film {
     pub machines: Vec<(i32, &'static str)>,
     /// Every broken promise that was noticed, the one that ended the run first.
     pub violations: Vec<Violation>,
-    /// The partition and the offset that it is about, as far as can be told.
+    /// The partition and the offset that it is about, as far as can be told; without a violation, of the first lost record.
     pub focus: Option<(TopicPartition, Option<Offset>)>,
+    /// Every change of a replica's offsets or role, in order.
+    pub moves: Vec<Move>,
+    /// The acknowledged records that were lost, in the order in which that was found.
+    pub losses: Vec<LostRecords>,
+    /// The flush policy and `min.insync.replicas` of each of `partitions`.
+    pub settings: Vec<(FlushPolicy, usize)>,
+    /// The last recorded state of each replica, by partition and node.
+    latest: SortedMap<(usize, NodeId), ReplicaSample>,
     flights: SortedMap<Key, Flight>,
     clock: samples::Shutter,
 }
@@ -249,6 +261,9 @@ impl World {
             return;
         }
         self.take_sample();
+        self.film_moves();
+        let terms = self.replicas.partitions().iter().map(|truth| (truth.terms.policy, truth.terms.min_isr));
+        let (settings, losses) = (terms.collect(), self.ledger.lost_records.clone());
         let partitions = self.replicas.partitions().iter().map(|truth| truth.name.clone()).collect();
         let name = |text: String| {
             text.split([' ', ',', ':']).next().filter(|word| !word.is_empty()).unwrap_or("client").to_owned()
@@ -266,10 +281,17 @@ impl World {
         let machines = machines.collect();
         let mut violations: Vec<Violation> = failure.into_iter().cloned().collect();
         violations.extend(self.ledger.violations.iter().filter(|other| Some(*other) != failure).cloned());
-        let focus = self.focus_of(&violations);
+        // The lost record is the subject, unless the violation is about something else.
+        let lost = match failure {
+            None => losses.first(),
+            Some(failure) => losses.iter().find(|lost| lost.excuse.is_none() && failure.check == Check::Ack),
+        };
+        let lost = lost.map(|lost| (lost.partition.clone(), Some(lost.offset)));
+        let focus = lost.or_else(|| self.focus_of(&violations));
         let film = self.film().expect("just looked at");
         (film.partitions, film.clients, film.machines) = (partitions, clients, machines);
         (film.violations, film.focus) = (violations, focus);
+        (film.settings, film.losses) = (settings, losses);
     }
 
     /// The partition, and the offset, that broken promises name, or the record they name stands at. What is said first
@@ -283,7 +305,7 @@ impl World {
 
     fn place_named_by(&self, violation: &Violation) -> Option<(TopicPartition, Option<Offset>)> {
         let text = format!("{} {}", violation.object, violation.sentence);
-        let words: Vec<&str> = text.split([' ', ',', ':', ';']).collect();
+        let words: Vec<&str> = text.split([' ', ',', ':', ';', '(', ')']).collect();
         let number = |word: &str| word.parse::<Offset>().ok();
         let offset = words.windows(2).find(|pair| pair[0] == "offset").and_then(|pair| number(pair[1]));
         let known = self.replicas.partitions();

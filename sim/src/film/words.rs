@@ -56,7 +56,7 @@ fn answer_of(body: &Response, replicas: &Replicas) -> Said {
     match body {
         Response::Produce(answer) => produced(answer, replicas),
         Response::Fetch(answer) => fetched(answer, replicas),
-        other => Said::new(other.api_key(), format!("{} answered", other.api_key().name())),
+        other => Said::new(other.api_key(), format!("{} response", other.api_key().name())),
     }
 }
 
@@ -124,7 +124,7 @@ fn produced(answer: &ProduceResponse, replicas: &Replicas) -> Said {
             said.touches.push(Touch { partition, records });
         }
     }
-    let word = if said.is_error { "Refused" } else { "Acknowledged" };
+    let word = if said.is_error { "Rejected" } else { "Acknowledged" };
     said.text = format!("{word} {}", listed(parts));
     said
 }
@@ -141,7 +141,7 @@ fn fetch(request: &FetchRequest, replicas: &Replicas) -> Said {
     }
     said.is_idle = parts.is_empty();
     said.text =
-        if parts.is_empty() { "Fetch as before".to_owned() } else { format!("Fetch {}", listed(parts)) };
+        if parts.is_empty() { "Incremental Fetch".to_owned() } else { format!("Fetch {}", listed(parts)) };
     said
 }
 
@@ -160,7 +160,7 @@ fn fetched(answer: &FetchResponse, replicas: &Replicas) -> Said {
                     format!("{partition} [{base}, {end}), high watermark {}", data.high_watermark)
                 }
                 None if data.diverging_epoch.end_offset >= 0 => {
-                    format!("{partition} parts at {}", data.diverging_epoch.end_offset)
+                    format!("{partition} diverges at offset {}", data.diverging_epoch.end_offset)
                 }
                 None => format!("{partition}: high watermark {}", data.high_watermark),
             });
@@ -172,7 +172,10 @@ fn fetched(answer: &FetchResponse, replicas: &Replicas) -> Said {
         parts.push(answer.error_code.name().to_owned());
     }
     said.is_idle = !has_records && !said.is_error;
-    said.text =
-        if parts.is_empty() { "Nothing new".to_owned() } else { format!("Fetched {}", listed(parts)) };
+    said.text = if parts.is_empty() {
+        "Empty Fetch response".to_owned()
+    } else {
+        format!("Fetched {}", listed(parts))
+    };
     said
 }

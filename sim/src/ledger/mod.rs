@@ -3,6 +3,7 @@
 //! Clients write here as they go; what contradicts an earlier entry is a violation at once. The checks at the
 //! end compare the rest with what a last reader finds.
 
+mod counts;
 mod excuse;
 mod expiry;
 mod losses;
@@ -32,6 +33,7 @@ use crate::coverage::{Coverage, Point};
 use crate::network::{NodeId, Stamp};
 use crate::replicas::{Terms, Timeline};
 
+pub use counts::{LostRecords, RecordCounts};
 pub use excuse::{Excuse, Tally};
 pub use losses::{Loss, Losses};
 pub(crate) use promises::Election;
@@ -252,6 +254,10 @@ pub struct Ledger {
     pub tally: Tally,
     /// The same before the power went everywhere at the end.
     pub(crate) tally_before: Option<Tally>,
+    /// Acknowledged records that were lost, for reports.
+    pub(crate) lost_records: Vec<LostRecords>,
+    /// Acknowledged records that the last audit did not find, by partition and offset.
+    missing: BTreeSet<(PartitionId, i64)>,
     /// Partitions in which nothing was ever committed, and which an operator lets anybody lead.
     pub decided: BTreeSet<TopicPartition>,
     /// Who votes in the metadata quorum.
@@ -440,7 +446,7 @@ impl Ledger {
         let name = if is_compacted { &record.name } else { &record.value };
         let name = name.as_deref().unwrap_or_default();
         let Some(id) = RecordId::parse(name) else {
-            return Err(format!("a value that no producer sends: {:?}", head(name)));
+            return Err(format!("no producer sent the value '{}'", head(name).escape_default()));
         };
         let Some(sent) = self.find(id) else { return Err(format!("{id} was never sent")) };
         let facts = &self.producers[id.producer as usize];
@@ -457,7 +463,7 @@ impl Ledger {
             return Err(format!("the timestamp of {id} was {} and is {}", sent.timestamp, record.timestamp));
         }
         if sent.fate == Fate::Refused {
-            return Err(format!("{id} was refused and is in the log"));
+            return Err(format!("record {id} was rejected, but is in the log"));
         }
         Ok(id)
     }
@@ -472,7 +478,7 @@ impl Ledger {
         if start > highest_legal && !facts.may_expire {
             let object = facts.name.to_string();
             let sentence = format!(
-                "the log starts at {start}, although nobody asked for more than {highest_legal} to go"
+                "the log start offset is {start}, but deletion was requested only up to {highest_legal}"
             );
             return self.violate(Check::Ack, now, object, sentence);
         }
@@ -491,7 +497,9 @@ impl Ledger {
         let known = *facts.told_leaders.entry(epoch).or_insert(id);
         if known != id && !self.damaged {
             let object = facts.name.to_string();
-            let sentence = format!("clients were told that {known} and {id} lead in epoch {epoch}");
+            let sentence = format!(
+                "clients received both broker {known} and broker {id} as the leader in epoch {epoch}"
+            );
             self.violate(Check::Ldr, now, object, sentence);
         }
     }

@@ -13,6 +13,7 @@ use crate::checkers::Check;
 use crate::clients::record::{ReadBatch, ReadRecord, RecordId};
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::network::{NodeId, Stamp};
 use crate::replicas::Timeline;
 
@@ -172,7 +173,7 @@ impl Ledger {
         self.entry(id).fate = Fate::Acknowledged(offset);
         let promise = Promise { id, epoch, level, node: stamp.node };
         if let Some(excuse) = self.broken_since(now, partition, offset, &promise, stamp) {
-            self.excuse(id, excuse);
+            self.excuse(id, offset, excuse);
             return;
         }
         let facts = &mut self.partitions[partition];
@@ -180,7 +181,10 @@ impl Ledger {
         let other = other.or_else(|| facts.seen.get(&offset).map(|promise| promise.id));
         if let Some(other) = other.filter(|other| *other != id) {
             let object = format!("{} offset {offset}", facts.name);
-            let sentence = format!("{id} was acknowledged where {other} already stood (before: {fate:?})");
+            let sentence = format!(
+                "record {id} was acknowledged at the offset of record {other} (its earlier state: {})",
+                plain(&fate)
+            );
             self.violate(Check::Off, now, object, sentence);
         }
     }
@@ -215,14 +219,24 @@ impl Ledger {
             (_, Some(acknowledged)) if acknowledged != id => (Check::Off, acknowledged),
             _ => return self.found(now, partition, id, offset),
         };
-        self.violate(check, now, object(self), format!("{other} stood there, and now {id} does"));
+        self.violate(
+            check,
+            now,
+            object(self),
+            format!("the offset held record {other} and now holds record {id}"),
+        );
     }
 
     /// A consumer has found a record, which is nowhere else if its producer is idempotent.
     fn found(&mut self, now: Time, partition: PartitionId, id: RecordId, offset: Offset) {
         if let Some(before) = self.repeats(id, offset) {
             let object = format!("{} offset {offset}", self.partitions[partition].name);
-            self.violate(Check::Dup, now, object, format!("{id} is there, and was at {before} before"));
+            self.violate(
+                Check::Dup,
+                now,
+                object,
+                format!("record {id} was written twice; the first copy is at offset {before}"),
+            );
         }
         self.entry(id).seen_at = offset;
     }
@@ -255,7 +269,10 @@ impl Ledger {
         let excuse = excuse.or_else(|| facts.was_overtaken(promise.epoch).then_some(Excuse::Unclean));
         if excuse.is_none() {
             let object = format!("{} offset {offset}", facts.name);
-            let sentence = format!("{} was promised ({promise:?}) and no leader has it", promise.id);
+            let sentence = format!(
+                "n{} acknowledged or served record {}, but no leader has it",
+                promise.node, promise.id
+            );
             self.violate(Check::Ack, now, object, sentence);
         }
         Some(excuse.unwrap_or(Excuse::Failover))
@@ -310,27 +327,30 @@ impl Ledger {
         excuse: Option<Excuse>,
     ) {
         if let Some(excuse) = excuse {
-            return self.excuse(promise.id, excuse);
+            return self.excuse(promise.id, offset, excuse);
         }
         let object = format!("{} offset {offset}", self.partitions[partition].name);
         let what = match promise.level {
-            Level::Leader => "was acknowledged by its leader",
-            Level::Committed => "was acknowledged by all in sync, or shown",
+            Level::Leader => "was acknowledged with acks=1",
+            Level::Committed => "was committed",
         };
         let (Promise { id, epoch, node, .. }, past) = (promise, self.partitions[partition].elections.last());
         let leader = past.expect("just pushed").node;
-        let sentence =
-            format!("{id} {what} (n{node}, epoch {epoch}), and the new leader n{leader} has not got it");
+        let sentence = format!(
+            "record {id} {what} by n{node} in epoch {epoch}, but the new leader n{leader} does not have it"
+        );
         self.violate(Check::Ack, now, object, sentence);
     }
 
     /// A record is legally lost.
-    fn excuse(&mut self, id: RecordId, excuse: Excuse) {
+    fn excuse(&mut self, id: RecordId, offset: Offset, excuse: Excuse) {
         let sent = self.entry(id);
         sent.seen_at = -1;
         if sent.fate != Fate::Excused {
             sent.fate = Fate::Excused;
+            let partition = sent.partition;
             self.tally.add(excuse, &mut self.coverage);
+            self.note_lost(partition, offset, Some(excuse));
         }
     }
 

@@ -26,7 +26,7 @@ pub(crate) struct Entry {
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { base, end, epoch, crc } = self;
-        write!(f, "[{base}, {end}) of epoch {epoch} ({crc:08x})")
+        write!(f, "batch [{base}, {end}) of epoch {epoch} (CRC {crc:08x})")
     }
 }
 

@@ -321,7 +321,7 @@ impl Replicas {
             if let (Some(log), false) = (waits, &*truth.name.topic == METADATA_TOPIC) {
                 let (end, committed_end) = (log.end, truth.committed_end);
                 return Some(format!(
-                    "{}: what is below {end} is not committed, but {committed_end}",
+                    "{}: the log ends at {end}, but only offsets below {committed_end} are committed",
                     truth.name
                 ));
             }

@@ -13,6 +13,7 @@ use klamm_core::types::{LeaderEpoch, Offset, TopicPartition};
 use super::log::{Cause, Entry, ReplicaLog};
 use super::timeline::Timeline;
 use super::voters::{Electorate, Note, differ_by_one, is_same_quorum, majority};
+use crate::describe::plain;
 use crate::ledger::{Excuse, PartitionId};
 use crate::network::{NodeId, Standing};
 
@@ -59,7 +60,7 @@ pub(crate) struct Copies {
 
 impl fmt::Display for Copies {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.kept_by.iter().try_for_each(|node| write!(f, "; n{node} has it"))
+        self.kept_by.iter().try_for_each(|node| write!(f, "; n{node} still has it"))
     }
 }
 
@@ -280,9 +281,11 @@ impl Truth {
         one_life: bool,
     ) -> Result<(), String> {
         match self.leaders.insert(epoch, (node, life)) {
-            Some((other, _)) if other != node => Err(format!("n{other} and n{node} lead in epoch {epoch}")),
+            Some((other, _)) if other != node => {
+                Err(format!("n{other} and n{node} are both leader in epoch {epoch}"))
+            }
             Some((_, before)) if one_life && before != life => {
-                Err(format!("n{node} leads in epoch {epoch} again after a restart"))
+                Err(format!("n{node} resumed as leader in the same epoch {epoch} after a restart"))
             }
             _ => Ok(()),
         }
@@ -344,10 +347,7 @@ impl Truth {
                 let counted = granted.iter().filter(|id| before.contains_key(id)).count();
                 let is_known = before.keys().eq(voters);
                 (!is_known || counted < majority(before)).then(|| {
-                    format!(
-                        "n{node} leads in epoch {epoch} by the votes of {granted:?} among {voters:?}; its log names {:?}",
-                        before.keys().collect::<Vec<_>>()
-                    )
+                    format!("n{node} became leader in epoch {epoch} with the votes of {granted} among {voters}; the voters in its log are {}", plain(&before.keys().collect::<Vec<_>>()), granted = plain(&granted), voters = plain(&voters))
                 })
             }
             // Nobody votes who did not: perhaps one is found elsewhere.
@@ -357,19 +357,19 @@ impl Truth {
                 let high_watermark = log.high_watermark;
                 let begins = log.epoch_start(epoch).unwrap_or(*offset);
                 let why = if last.is_none() && electorate.changes() == 0 {
-                    Some(format!("{before:?} voted before anybody wrote down who does"))
+                    Some(format!("the earlier voters {} were not recorded in the log", plain(&before)))
                 } else if let Some(last) = last.filter(|last| *last >= high_watermark) {
                     Some(format!("the change at {last} is not committed"))
                 } else if begins >= high_watermark {
-                    Some("nothing of the epoch is committed".to_owned())
+                    Some("no record of this epoch is committed".to_owned())
                 } else if !differ_by_one(before, after) {
-                    Some(format!("{before:?} and {after:?} differ by more than one"))
+                    Some(format!("{} and {} differ by more than one", plain(&before), plain(&after)))
                 } else {
                     None
                 };
                 why.map(|why| {
                     format!(
-                        "n{node} changes the voters at {offset} in epoch {epoch}, and {why} (high watermark {high_watermark})"
+                        "n{node} changed the voters at offset {offset} in epoch {epoch}, but {why} (high watermark {high_watermark})"
                     )
                 })
             }
@@ -406,9 +406,10 @@ impl Truth {
             (Some(entry), Some(here)) => {
                 (entry.base, format!("n{node} has {here} where {entry} was committed"))
             }
-            (Some(entry), None) => {
-                (entry.base, format!("n{node} ends at {} and {entry} was committed", log.end))
-            }
+            (Some(entry), None) => (
+                entry.base,
+                format!("the log of n{node} ends at offset {}, but {entry} was committed", log.end),
+            ),
             (None, Some(here)) => (here.base, format!("n{node} has {here}, which was never committed")),
             (None, None) => unreachable!("nothing differs from nothing"),
         };
@@ -434,7 +435,9 @@ impl Truth {
             // Starts are raised to what is committed and not beyond: this is the log of another history.
             let offset = self.committed.first().map_or(self.committed_end, |entry| entry.base);
             let end = self.committed_end;
-            let sentence = format!("n{node} begins at {start} and only what is below {end} was committed");
+            let sentence = format!(
+                "the log of n{node} starts at offset {start}, but only offsets below {end} were committed"
+            );
             return Some(Difference { offset, sentence });
         }
         let end = self.log(node).map_or(self.committed_end, |log| log.end);
@@ -443,8 +446,10 @@ impl Truth {
             // It may part from what was committed before its end, if nothing is left of that to compare it with.
             let offset = self.log(node).map_or(end, |log| log.compared.max(log.start).min(end));
             // All of that may be deleted elsewhere. Its offsets are given out all the same (67382).
-            let sentence =
-                format!("n{node} ends at {end} and everything below {} was committed", self.committed_end);
+            let sentence = format!(
+                "the log of n{node} ends at offset {end}, but all offsets below {} were committed",
+                self.committed_end
+            );
             (end < self.committed_end).then_some(Difference { offset, sentence })
         })
     }

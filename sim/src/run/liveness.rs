@@ -12,6 +12,7 @@ use crate::clients::decider::Decider;
 use crate::clients::prober::{Prober, ProberConfig};
 use crate::clients::producer::{Producer, ProducerConfig};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::faults::Rest;
 use crate::ledger::PartitionId;
 use crate::network::NodeId;
@@ -38,11 +39,11 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
     world.heal_core(&core, rest);
     let served = demand(
         world,
-        "readiness of the core",
+        "the healed nodes to come online",
         |world| core.iter().all(|node| world.machines[*node].is_ready()),
         |world| {
             let unready = core.iter().filter(|node| !world.machines[**node].is_ready());
-            format!("{:?} not ready", unready.collect::<Vec<_>>())
+            format!("{} not ready", plain(&unready.collect::<Vec<_>>()))
         },
     );
     let served = served.and_then(|()| serve(world, plan, &core));
@@ -111,7 +112,7 @@ pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result
     }
     wait_for_ready(world)?;
     // A replica that has emptied its log may say so late.
-    demand_all(world, "a leader where somebody may lead", |world| awaited_leader(world))?;
+    demand_all(world, "a leader of every partition with an eligible replica", |world| awaited_leader(world))?;
     let undecided = undecided(world);
     if undecided.is_empty() {
         return Ok(());
@@ -119,7 +120,7 @@ pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result
     world.hit(Point::DecidedByOperator);
     world.ledger.decided.extend(undecided.iter().cloned());
     let decider = world.add_client(Box::new(Decider::new(seed, world.now(), brokers, undecided)));
-    demand_client(world, "a leader where an operator wants one", decider)
+    demand_client(world, "the elections that an operator requested", decider)
 }
 
 /// Partitions that the core has to serve: all of their replicas are in it, and enough of them to commit.
@@ -157,9 +158,9 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
         core: core.iter().map(id_of).collect(),
     };
     let prober = world.add_client(Box::new(Prober::new(plan.luck, world.now(), &brokers, config)));
-    demand_client(world, "a cluster of the core", prober)?;
+    demand_client(world, "the healed nodes to form a cluster", prober)?;
     // Whoever is recorded as leading a partition is let in, of any partition: clients are sent there.
-    demand_all(world, "leaders that are let in", |world| fenced_leader(world))?;
+    demand_all(world, "all leaders to be unfenced", |world| fenced_leader(world))?;
     if partitions.is_empty() {
         return Ok(());
     }
@@ -179,7 +180,7 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
         pause_ms_max: 1,
     };
     let producer = world.add_client(Box::new(Producer::new(plan.luck, world.now(), &brokers, config)));
-    demand_client(world, "commits by the core", producer)
+    demand_client(world, "the healed nodes to commit records", producer)
 }
 
 /// Looks now and then what is `missing`, until nothing is.
@@ -205,7 +206,7 @@ fn awaited_leader(world: &World) -> Option<String> {
         let mut states = topic.partitions.iter();
         let (index, _) =
             states.find(|(_, it)| it.leader.is_none() && !(it.isr.is_empty() && it.elr.is_empty()))?;
-        Some(format!("nobody leads {}-{index}", topic.name))
+        Some(format!("{}-{index} has no leader", topic.name))
     })
 }
 
@@ -240,7 +241,7 @@ pub(super) fn is_quorum_lost(world: &World) -> bool {
 pub(super) fn voters_are_found(world: &mut World) -> Result<(), Violation> {
     demand(
         world,
-        "news of where voters are found",
+        "the new addresses of the voters",
         |world| world.lost_voter().is_none(),
         |world| world.lost_voter().unwrap_or_default(),
     )
@@ -257,7 +258,7 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
     }
     demand(
         world,
-        "registration of controllers",
+        "the controllers to register",
         |world| missing(world).is_none(),
         |world| missing(world).unwrap_or_default(),
     )
@@ -266,5 +267,5 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
 /// Every replica holds what was committed.
 pub(super) fn replicas_agree(world: &mut World) -> Result<(), Violation> {
     wait_for_ready(world)?;
-    demand_all(world, "agreement of the replicas", |world| world.replicas.lagging())
+    demand_all(world, "the replicas to catch up", |world| world.replicas.lagging())
 }

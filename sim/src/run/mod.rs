@@ -12,7 +12,7 @@ use crate::coverage::{Coverage, Point};
 use crate::failover::Failovers;
 use crate::faults::{Decision, TABLE, Wanted};
 use crate::hash::Digest;
-use crate::ledger::{Fate, Tally};
+use crate::ledger::{Fate, RecordCounts, Tally};
 use crate::near::{Goal, Near};
 use crate::session::Tape;
 use crate::swarm::{Cuts, Plan, SWARM, Size};
@@ -28,7 +28,7 @@ pub struct Options {
     pub size: Size,
     /// Keep what happens, in this detail.
     pub trace: Option<Detail>,
-    /// Faults, by name, that are left out; [`SWARM`] for the draw which faults there are.
+    /// Faults, by name, that are left out; [`SWARM`] for the draw which faults there are, and [`AUDIT_POWER_LOSS`].
     pub without: Vec<String>,
     /// Faults that strike when they are wanted, and not when the seed says.
     pub wanted: Vec<Wanted>,
@@ -43,6 +43,12 @@ pub struct Options {
     /// Gives up after the first event behind this time.
     pub until: Option<Time>,
 }
+
+/// In [`Options::without`]: the final audit does not cut the power, and reads everything only once.
+pub const AUDIT_POWER_LOSS: &str = "audit-power-loss";
+
+/// The trace line with which the power loss of the final audit begins.
+pub const AUDIT_LINE: &str = "** final audit: all nodes lose power, restart, and are read again";
 
 /// The chaos lasts so long behind the last fault that is wanted.
 const WANTED_MS: u64 = 1_000;
@@ -98,6 +104,10 @@ pub struct Outcome {
     pub excused: Tally,
     /// Of those, what was lost before the power went everywhere at the end.
     pub excused_before: Tally,
+    /// Sent, acknowledged and lost records.
+    pub counts: RecordCounts,
+    /// When the cluster had started, and after how many events; zero if the run ended before that.
+    pub start_up: (Time, u64),
     /// When it came near to what was wanted.
     pub near: Vec<Time>,
     /// What happened, if it was asked for.
@@ -105,6 +115,16 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Whether the cluster had started before the first fault, and before the run ended.
+    pub fn starts_from_running_cluster(&self) -> bool {
+        self.start_up.1 > 0 && self.decisions.iter().all(|fault| fault.time >= self.start_up.0)
+    }
+
+    /// The number of events after the cluster had started.
+    pub fn events_after_start_up(&self) -> u64 {
+        self.events - self.start_up.1
+    }
+
     /// Whether nothing was committed, read or compared: such a run has kept no promise.
     pub fn is_empty(&self) -> bool {
         // Files of earlier versions do not say what was read.
@@ -151,6 +171,8 @@ fn play_on(
     world.until = options.until.unwrap_or(Time(u64::MAX));
     world.near = options.near.map(Near::new);
     world.goes_on = options.goes_on;
+    world.faults.spares_start_up = options.cuts.start_up_faults;
+    world.has_audit_power_loss = !options.without.iter().any(|name| name == AUDIT_POWER_LOSS);
     world.additions.clone_from(additions);
     world.patience_ms = options.cuts.patience_ms.unwrap_or(world.patience_ms);
     if let Some(detail) = options.trace {
@@ -180,6 +202,7 @@ pub(crate) fn conclude(mut world: World, seed: u64, failure: Option<Violation>) 
     if let Some(violation) = &failure {
         world.tell(|| format!("!! {violation}"));
         world.note_violation(violation);
+        world.ledger.note_unexcused(&world.replicas);
     }
     world.end_film(failure.as_ref());
     world.end_chronicle();
@@ -208,6 +231,8 @@ pub(crate) fn conclude(mut world: World, seed: u64, failure: Option<Violation>) 
         simulated: world.now(),
         failure,
         records,
+        counts: world.ledger.counts(records),
+        start_up: world.start_up.unwrap_or_default(),
         excused: world.ledger.tally,
         excused_before: world.ledger.tally_before.unwrap_or(world.ledger.tally),
         failovers: core::mem::take(&mut world.watch.failovers),

@@ -85,6 +85,11 @@ pub(crate) fn finish(
     judge_copies(world)?;
     figures::check(world, &audit)?;
     also(world)?;
+    if !world.has_audit_power_loss {
+        survey(world, &audit)?;
+        return Ok(Some(audit));
+    }
+    world.tell(|| super::AUDIT_LINE.to_owned());
     world.ledger.tally_before = Some(world.ledger.tally);
     let all = 0..world.machines.len();
     all.clone().for_each(|node| world.lose_power(node));
@@ -103,7 +108,7 @@ fn go(world: &mut World, end: Time) -> Result<(), Violation> {
     match world.violation() {
         Some(violation) => Err(violation.clone()),
         None if has_too_many_events(world) => {
-            let sentence = format!("{} events and no end", world.events());
+            let sentence = format!("the run did not finish within {} events", world.events());
             Err(Violation::new(Check::Live, world.now(), "world", sentence))
         }
         None => Ok(()),
@@ -136,7 +141,8 @@ fn demand_within(
         return Ok(());
     }
     let missing = missing(world);
-    let sentence = format!("{what} did not come within {} s after healing: {missing}", patience_ms / 1000);
+    let sentence =
+        format!("waited {} s for {what} after all faults were healed: {missing}", patience_ms / 1000);
     Err(Violation::new(Check::Live, world.now(), "world", sentence))
 }
 
@@ -144,7 +150,7 @@ fn demand_within(
 pub(crate) fn wait_for_ready(world: &mut World) -> Result<(), Violation> {
     demand(
         world,
-        "readiness",
+        "all nodes to come online",
         |world| world.machines.iter().all(|machine| machine.is_ready()),
         |world| {
             let unready = (0..world.machines.len()).filter(|node| !world.machines[*node].is_ready());
@@ -169,7 +175,7 @@ fn come_to_rest(world: &mut World) -> Result<(), Violation> {
     demand_within(
         world,
         world.patience_ms + DECISION_MS * decisions + PROCESSING_MS * processed,
-        "rest",
+        "the clients to finish",
         |world| world.clients().all(|client| client.is_done()),
         |world| {
             let busy = world.clients().filter(|client| !client.is_done());
@@ -202,7 +208,7 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
     let mut left = ends.clone();
     demand(
         world,
-        "an answer where logs end",
+        "the log end offsets",
         |world| {
             for (partition, found) in world.surveyed.drain(..) {
                 if ends.get(&partition).is_some_and(|end| found.end >= *end) {
@@ -216,7 +222,7 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
             }
             left.is_empty()
         },
-        |_| "a log that was read is not told of, or ends too early".to_owned(),
+        |_| "a log that was read is not reported, or its end offset is too low".to_owned(),
     )
 }
 
@@ -241,7 +247,7 @@ fn audit(world: &mut World, name: (u64, u64), brokers: &[NodeId]) -> Result<Audi
     let mut found = None;
     demand(
         world,
-        "the last reading",
+        "the final audit",
         |world| {
             let auditor = world.clients().nth(auditor).and_then(|client| client.as_auditor());
             found = auditor.expect("just added").take();
@@ -257,7 +263,10 @@ fn judge(world: &mut World, audit: &Audit) -> Result<(), Violation> {
     world.ledger.coverage.add(Point::RecordCompared, compared as u64);
     world.note(None, "read-back", |_| Vec::new());
     match check_all(&world.ledger, audit).into_iter().next() {
-        Some(violation) => Err(violation),
+        Some(violation) => {
+            world.ledger.note_missing(audit);
+            Err(violation)
+        }
         None => Ok(()),
     }
 }

@@ -31,6 +31,7 @@ use crate::clients::cluster::{Cluster, ClusterConfig, News};
 use crate::clients::record::RecordId;
 use crate::clients::{Card, ClientEffect, ClientInput, SimClient};
 use crate::clock::Time;
+use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::NodeId;
 
@@ -586,7 +587,7 @@ impl SimClient for Actor {
     }
 
     fn describe(&self) -> String {
-        format!("{}, at {:?}", self.name, self.task)
+        format!("{}, current task: {}", self.name, plain(&self.task))
     }
 
     fn card(&self, ledger: &Ledger) -> Card {

@@ -48,7 +48,7 @@ fn place(offsets: &[i64]) -> String {
 fn alone(sent: &Sent, facts: &PartitionFacts, offsets: &[i64]) -> String {
     let place = place(offsets);
     match sent.fate {
-        Fate::Excused => "acknowledged, and lost, as the contract allows".to_owned(),
+        Fate::Excused => "acknowledged, then lost (allowed by the settings)".to_owned(),
         Fate::Acknowledged(_) | Fate::AcknowledgedSomewhere if !offsets.is_empty() => {
             format!("acknowledged, {place}")
         }
@@ -75,7 +75,7 @@ mod tests {
             let told = trace.lines().filter_map(|line| line.text.strip_prefix("== ").map(str::to_owned));
             told.collect::<Vec<_>>().join("\n")
         };
-        assert_eq!(fates("acks-one").matches("lost, as the contract allows").count(), 2);
+        assert_eq!(fates("acks-one").matches("lost (allowed by the settings)").count(), 2);
         assert!(fates("acks-one").starts_with("a  acknowledged, in the log at offset 0"));
         assert!(fates("retry-without-idempotence").contains("2 times, at offsets 0 and 1"));
         let hidden = fates("last-stable-offset");

@@ -41,6 +41,8 @@ pub struct Staging {
     pub strikes_out: BTreeSet<(usize, u32)>,
     /// Go on when a promise is broken, so that clients can notice it.
     pub goes_on: bool,
+    /// The final audit does not cut the power, and reads everything only once.
+    pub skips_audit_power_loss: bool,
 }
 
 /// Plays a scenario. The same seed plays it in the same way; another one has other latencies.
@@ -96,6 +98,7 @@ fn set<'a>(scenario: &'a Scenario, seed: u64, staging: &Staging) -> (Stage<'a>, 
     stage.but.clone_from(&staging.steps_out);
     world.faults.left_out.clone_from(&staging.strikes_out);
     world.goes_on = staging.goes_on;
+    world.has_audit_power_loss = !staging.skips_audit_power_loss;
     (stage, world)
 }
 
@@ -126,7 +129,7 @@ pub fn compare(scenario: &Scenario, flaw: Option<Flaw>, outcome: &Outcome) -> Re
     match (expected, &outcome.failure) {
         (None, None) => Ok(()),
         (None, Some(violation)) => Err(format!("expected that it holds; {violation}")),
-        (Some(report), None) => Err(format!("expected {report}; every promise was kept")),
+        (Some(report), None) => Err(format!("expected {report}; there was no violation")),
         (Some(report), Some(violation)) => {
             let is_about =
                 violation.object.contains(&report.text) || violation.sentence.contains(&report.text);
@@ -142,6 +145,7 @@ pub fn compare(scenario: &Scenario, flaw: Option<Flaw>, outcome: &Outcome) -> Re
 impl Stage<'_> {
     fn play(&mut self, world: &mut World, staging: &Staging) -> Result<(), Violation> {
         self.prepare(world)?;
+        world.start_up = Some((world.now(), world.events()));
         self.add_loads(world);
         let scenario = self.scenario;
         let random = &mut Stream::new(self.seed, "variation");
@@ -159,7 +163,7 @@ impl Stage<'_> {
         self.answer(world, None);
         // Behind the script, machines lose their power: nobody has reached that by hand.
         self.goals.iter_mut().for_each(|goal| goal.is_settled = true);
-        world.tell(|| "-- everything is healed, and must come to rest".to_owned());
+        world.tell(|| "-- end of the script: all faults are healed, and the cluster must settle".to_owned());
         self.clear(world);
         let (seed, brokers) = (self.seed, self.brokers());
         let mut number = 0;
@@ -228,7 +232,7 @@ impl Stage<'_> {
                 if self.is_so(world, condition) {
                     Ok(())
                 } else {
-                    Err(self.broken(world, step, "it is not so"))
+                    Err(self.broken(world, step, "the condition is false"))
                 }
             }
             Action::Moment(name) => {
@@ -278,7 +282,7 @@ impl Stage<'_> {
         if self.run_until(world, end, done)? {
             Ok(())
         } else {
-            Err(self.broken(world, step, format!("it did not come true within {within_ms} ms")))
+            Err(self.broken(world, step, format!("timed out after {within_ms} ms")))
         }
     }
 
@@ -330,7 +334,7 @@ impl Stage<'_> {
             Hears::Nothing => told.code.is_none(),
             Hears::Anything => true,
         };
-        if is_right { Ok(()) } else { Err(self.broken(world, step, format!("heard {told}"))) }
+        if is_right { Ok(()) } else { Err(self.broken(world, step, format!("the client received {told}"))) }
     }
 
     /// Lets a client begin something.
@@ -343,7 +347,7 @@ impl Stage<'_> {
             actor_at(world, client).let_go();
         }
         if actor_at(world, client).is_busy() {
-            return Err(self.broken(world, step, "the client still waits for the answer to something else"));
+            return Err(self.broken(world, step, "the client is still waiting for another response"));
         }
         let once = match &step.action {
             // A consumer that reads on asks again, whatever it has heard.

@@ -245,7 +245,7 @@ impl<'a> Stage<'a> {
             }
             self.heard.clear();
             if has_too_many_events(world) {
-                let sentence = format!("{} events and no end", world.events());
+                let sentence = format!("the run did not finish within {} events", world.events());
                 return Err(Violation::new(Check::Live, world.now(), "world", sentence));
             }
             if !world.step(end) {
@@ -280,6 +280,7 @@ impl<'a> Stage<'a> {
             world.tell(|| format!("-- {text}"));
             let Action::When(_, steps) = action else { unreachable!("just looked at") };
             for step in &steps {
+                world.tell(|| format!("-- {}", step.text));
                 self.perform(world, step)?;
             }
             world.touch();

@@ -33,7 +33,7 @@ impl Stage<'_> {
             }
             if let Some(id) = shown.iter().find(|id| transaction.records.contains_key(id)) {
                 let object = format!("transaction {number} of {name}");
-                let sentence = format!("{outcome}, and a consumer is shown {}", self.label(*id));
+                let sentence = format!("{outcome}, but a read_committed consumer read {}", self.label(*id));
                 return Err(Violation::new(Check::Abr, world.now(), object, sentence));
             }
         }
@@ -58,7 +58,7 @@ impl Stage<'_> {
             if is_group && pends {
                 let object = format!("{group} and {}", self.scenario.partitions[partition]);
                 let sentence = format!(
-                    "an offset is told as stable, and transaction {number} of {name} has committed another one and is open"
+                    "an offset was returned as stable while open transaction {number} of {name} had committed another one"
                 );
                 return Err(Violation::new(Check::Grp, world.now(), object, sentence));
             }
@@ -126,7 +126,7 @@ impl Stage<'_> {
                     let actor = actor_at(world, index);
                     actor.is_at_end && end.is_some_and(|end| actor.position >= end)
                 },
-                |_| format!("{name} has one that is open, and nothing behind it can be read"),
+                |_| format!("{name} has an open transaction that blocks all later records"),
             )?;
             for id in actor_at(world, index).take_read() {
                 *shown.entry(id).or_default() += 1;
@@ -159,7 +159,9 @@ impl Stage<'_> {
         }
         let outcome = transaction.outcome;
         match outcome.breaks(!there.is_empty(), missing.is_empty()) {
-            Some(check) => violation(check, format!("{outcome}, and it shows [{there}] and not [{missing}]")),
+            Some(check) => {
+                violation(check, format!("{outcome}, but [{there}] is visible and [{missing}] is not"))
+            }
             None => Ok(()),
         }
     }

@@ -203,7 +203,7 @@ impl Tape {
         for line in lines {
             self.messages += 1;
             if self.remarks.len() < REMARKS_MAX {
-                let Line { time, node, state, text } = line;
+                let Line { time, node, state, text, .. } = line;
                 let partition = state.map(|state| state.partition);
                 self.remarks.push(Remark { event, time, node, partition, text });
             }

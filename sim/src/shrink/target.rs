@@ -18,11 +18,12 @@ pub(super) struct Target {
 
 impl Target {
     /// Runs some on so many threads, only as long as the chaos lasts if they have to fail `in_chaos`. Returns the place of the smallest
-    /// that fails in the same way within so many events and what comes of it, and how many events all had together.
+    /// that is accepted and fails in the same way within so many events and what comes of it, and how many events all had together.
     pub(super) fn smallest_alike(
         &self,
         some: &[(u64, Options)],
         events_max: u64,
+        accepts: &(dyn Fn(&Outcome) -> bool + Sync),
         in_chaos: bool,
         jobs: usize,
     ) -> (Option<(usize, Outcome)>, u64) {
@@ -36,7 +37,10 @@ impl Target {
                 let limited = Options { events_max: Some(events_max), until, ..options.clone() };
                 let outcome = run(*seed, &limited);
                 let events = outcome.events;
-                let found = events <= events_max && self.is_met_by(&outcome) && self.is_shown(*seed, options);
+                let found = events <= events_max
+                    && accepts(&outcome)
+                    && self.is_met_by(&outcome)
+                    && self.is_shown(*seed, options);
                 let mut ended = ended.lock().expect("no thread panics while it holds the results");
                 ended.0.extend(found.then_some((place, outcome)));
                 ended.1 += events + SET_UP_EVENTS;

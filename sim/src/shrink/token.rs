@@ -14,6 +14,7 @@ use crate::run::{Options, Outcome};
 use crate::swarm::{CALM, Size, calm};
 
 const PREFIX: &str = "klamm1";
+const AFTER_START_UP: &str = "after-start-up";
 
 /// The word for a run.
 pub fn token(shrunk: &Shrunk) -> String {
@@ -47,6 +48,7 @@ pub fn token_of(options: &Options, outcome: &Outcome) -> String {
     list("partitions", cuts.partitions.iter().map(ToString::to_string).collect());
     list("calm", cuts.calm.iter().map(|place| CALM[*place].0.to_owned()).collect());
     list("luck", cuts.luck.iter().map(ToString::to_string).collect());
+    list("faults", cuts.start_up_faults.then(|| AFTER_START_UP.to_owned()).into_iter().collect());
     let _ = write!(token, ":digest={}", outcome.digest);
     token
 }
@@ -108,6 +110,7 @@ pub fn parse(token: &str) -> Result<(u64, Options, Digest), String> {
                 }
             }
             "luck" => options.cuts.luck = Some(value.parse().map_err(|_| wrong())?),
+            "faults" if value == AFTER_START_UP => options.cuts.start_up_faults = true,
             "digest" => digest = Some(Digest::parse(value).ok_or_else(wrong)?),
             _ => return Err(wrong()),
         }

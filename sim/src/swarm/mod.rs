@@ -192,6 +192,8 @@ pub struct Cuts {
     pub calm: BTreeSet<usize>,
     /// The same machines, clients and faults, and other luck: latencies, choices and strikes are drawn anew.
     pub luck: Option<u64>,
+    /// The faults that the seed draws are skipped until the cluster has started.
+    pub start_up_faults: bool,
 }
 
 impl Plan {

@@ -3,6 +3,7 @@
 use core::fmt;
 
 use super::{MachinePlan, Plan};
+use crate::describe::plain;
 use crate::faults::TABLE;
 
 impl fmt::Display for Plan {
@@ -10,7 +11,7 @@ impl fmt::Display for Plan {
         let Self { seed, mix, chaos_ms, network, .. } = self;
         let count = self.machines.len();
         let world = if count == 1 { "one machine".to_owned() } else { format!("{count} machines") };
-        writeln!(f, "seed {seed}: {world}, {mix:?}, {chaos_ms} ms of chaos")?;
+        writeln!(f, "seed {seed}: {world}, {mix}, {chaos_ms} ms of chaos", mix = plain(&mix))?;
         writeln!(f, "  focus: {}", self.focus.name)?;
         for (index, machine) in self.machines.iter().enumerate() {
             writeln!(f, "  n{index}  {}", machine_line(machine))?;
@@ -42,8 +43,10 @@ impl Plan {
         let config = &self.machines[0].config;
         writeln!(
             f,
-            "  log: {:?}, segments of {} bytes, {} bytes in memory",
-            config.flush_policy, config.topic.segment_bytes, config.tail_memory_bytes
+            "  log: {}, segments of {} bytes, {} bytes in memory",
+            plain(&config.flush_policy),
+            config.topic.segment_bytes,
+            config.tail_memory_bytes
         )?;
         if self.machines.len() == 1 {
             return Ok(());
@@ -66,23 +69,23 @@ impl Plan {
             let settings = new.configs.iter().map(|(name, value)| format!(" {name}={value}"));
             writeln!(
                 f,
-                "  topic {}: {} partitions, factor {}, {:?}{}",
+                "  topic {}: {} partitions, factor {}, {}{}",
                 new.name,
                 new.partitions,
                 new.replication_factor,
-                topic.policy,
+                plain(&topic.policy),
                 settings.collect::<String>()
             )?;
         }
         for (_, config) in &workload.producers {
             writeln!(
                 f,
-                "  producer-{}: acks {}, {}, {} records to {:?}",
+                "  producer-{}: acks {}, {}, {} records to {}",
                 config.producer,
                 config.acks,
                 if config.idempotent { "idempotent" } else { "plain" },
                 config.records,
-                config.partitions
+                plain(&config.partitions)
             )?;
         }
         let (readers, committers) = (workload.readers.len(), workload.committers.len());
@@ -116,7 +119,11 @@ impl Plan {
         if let Some((_, config)) = &workload.voters {
             let (target, pause_ms) = (&config.target, config.pause_ms_max);
             let hurry = if config.hurry > 0 { ", in a hurry" } else { "" };
-            writeln!(f, "  voters change every {pause_ms} ms at most{hurry}; in the end {target:?} vote")?;
+            writeln!(
+                f,
+                "  voters change every {pause_ms} ms at most{hurry}; in the end {target} vote",
+                target = plain(&target)
+            )?;
         }
         if let Some((_, config)) = &workload.juggler {
             writeln!(f, "  coordinators move there and back every {} ms at most", config.pause_ms_max)?;

@@ -61,6 +61,7 @@ impl Cuts {
             partitions: least(self.partitions, other.partitions),
             calm: self.calm.union(&other.calm).copied().collect(),
             luck: self.luck.or(other.luck),
+            start_up_faults: self.start_up_faults || other.start_up_faults,
         }
     }
 }

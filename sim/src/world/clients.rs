@@ -24,7 +24,7 @@ impl World {
         slot.woken = (now, if slot.woken.0 == now { slot.woken.1 + 1 } else { 0 });
         if slot.woken.1 > WAKES_MAX {
             let object = slot.client.describe();
-            return self.ledger.violate(Check::Live, now, object, "asks to be woken at once, for ever");
+            return self.ledger.violate(Check::Live, now, object, "is in a busy loop");
         }
         if slot.client.next_deadline().is_some_and(|deadline| deadline > now) {
             self.rearm_client(client);
@@ -96,7 +96,7 @@ impl World {
         let packet = if self.network.config.encode {
             let frame = frame::encode_request(&header, &body);
             let segments =
-                frame.unwrap_or_else(|error| panic!("a client sends what does not encode: {error}"));
+                frame.unwrap_or_else(|error| panic!("a client request cannot be encoded: {error}"));
             Packet::RequestFrame(segments.to_bytes().slice(4..))
         } else {
             let batches = inspect(&body, self.max_decompressed);
@@ -132,8 +132,8 @@ impl World {
                     ClientInput::Response { link, correlation_id, body: Box::new(body), stamp }
                 }
                 Err(error) => {
-                    let object = format!("{key:?} version {version}");
-                    let sentence = format!("the reply does not decode: {error}");
+                    let object = format!("{} version {version}", key.name());
+                    let sentence = format!("the response cannot be decoded: {error}");
                     return self.ledger.violate(Check::Reply, now, object, sentence);
                 }
             },

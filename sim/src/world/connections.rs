@@ -8,6 +8,7 @@ use super::scripted::Fate;
 use super::{Event, World};
 use crate::checkers::{Check, consumers};
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::network::{Caller, Change, Direction, NodeId, Packet, PacketToken, Sending, Stamp};
 use crate::random::Stream;
 
@@ -199,7 +200,7 @@ impl World {
                     }
                     Err(reject) => {
                         let object = format!("connection {}", id.0);
-                        let sentence = format!("a request was rejected: {reject:?}");
+                        let sentence = format!("a request was rejected: {}", plain(&reject));
                         self.ledger.violate(Check::Reply, now, object, sentence);
                     }
                 }

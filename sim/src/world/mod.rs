@@ -130,6 +130,10 @@ pub struct World {
     pub(crate) additions: Additions,
     /// Moments that somebody wants to come near to.
     pub(crate) near: Option<Near>,
+    /// When start-up ended, and after how many events; `None` while it lasts.
+    pub(crate) start_up: Option<(Time, u64)>,
+    /// Whether the final audit cuts the power of all machines and reads everything again.
+    pub(crate) has_audit_power_loss: bool,
     /// Broken promises are noted, and end nothing.
     pub(crate) goes_on: bool,
     /// Somebody scripts this world, and hears what happens.
@@ -170,6 +174,8 @@ impl World {
             trace: None,
             additions: Additions::default(),
             near: None,
+            start_up: None,
+            has_audit_power_loss: true,
             goes_on: false,
             scripted: None,
             held_by_hand: Vec::new(),
@@ -314,6 +320,7 @@ impl World {
         if self.near.is_some() {
             self.look_near();
         }
+        self.film_moves();
         true
     }
 

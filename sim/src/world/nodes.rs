@@ -312,7 +312,7 @@ impl World {
     /// A process has ended by itself.
     fn halted(&mut self, index: NodeId, reason: &Reason) {
         let now = self.now();
-        self.tell_of(index, || format!("halts: {reason:?}"));
+        self.tell_of(index, || crate::describe::halt(reason));
         match reason {
             Reason::Shutdown => self.hit(Point::OrderlyStop),
             Reason::LogDirFailed { .. } => self.hit(Point::LogDirFailed),
@@ -405,7 +405,7 @@ impl World {
         self.replicas.on_power_lost(index);
         self.tell_of(index, || {
             format!(
-                "loses power: {} files torn, {} names undone",
+                "loses power: {} partial writes, {} directory changes rolled back",
                 after.torn_files - before.torn_files,
                 after.names_undone - before.names_undone
             )
@@ -516,7 +516,7 @@ impl World {
                 Ok(Some(segments)) => Packet::ReplyFrame(key, version, segments.to_bytes().slice(4..)),
                 Ok(None) => return,
                 Err(message) => {
-                    let object = format!("{key:?} version {version}");
+                    let object = format!("{} version {version}", key.name());
                     return self.ledger.violate(Check::Crash, self.now(), object, message);
                 }
             }

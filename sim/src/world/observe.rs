@@ -33,12 +33,15 @@ impl World {
             machine.refusals = 0;
             self.film_life(index, Life::Serving);
         }
+        if self.start_up.is_none() && self.ends_start_up(event) {
+            self.start_up = Some((now, self.events()));
+        }
         if let Observation::LoggedIn { name, token: Some(id), .. } = event {
             self.check_token(index, name, id);
         } else if let Observation::LoggedIn { name, mechanism: Mechanism::Scram(scram), .. } = event {
             let process = self.machines[index].process.as_ref().expect("it has just told something");
             if process.node.image().credential(*scram, name).is_none() {
-                let sentence = format!("lets in {name}, whom its metadata does not know");
+                let sentence = format!("authenticated user {name}, who does not exist in its metadata");
                 self.ledger.violate(Check::Auth, now, format!("node {index}"), sentence);
             }
         }
@@ -57,6 +60,17 @@ impl World {
         }
     }
 
+    /// Start-up ends when all nodes are online, or when the first record is committed if a fault keeps a node down until then.
+    fn ends_start_up(&self, event: &Observation) -> bool {
+        match event {
+            Observation::Ready => self.machines.iter().all(|machine| machine.is_ready()),
+            Observation::HighWatermark { partition, offset } => {
+                *offset > 0 && self.ledger.find_partition(partition).is_some()
+            }
+            _ => false,
+        }
+    }
+
     /// A token lets in whom it belongs to, until it ends by the clock of the node that is asked.
     fn check_token(&mut self, index: NodeId, name: &str, id: &str) {
         let now = self.now();
@@ -68,7 +82,9 @@ impl World {
         });
         self.hit(Point::TokenShown);
         if !is_good {
-            let sentence = format!("lets in {name} with a token that is not his, or has ended");
+            let sentence = format!(
+                "authenticated {name} with a delegation token that has expired or belongs to another user"
+            );
             self.ledger.violate(Check::Auth, now, format!("node {index}"), sentence);
         }
     }
@@ -77,7 +93,10 @@ impl World {
     fn tell_change(&mut self, node: NodeId, event: &Observation) {
         let now = self.now();
         let Some(trace) = self.trace.as_mut().filter(|trace| trace.has_states()) else { return };
-        let Some(text) = describe::change(event, |id| describe::name_of(&self.machines, id)) else { return };
+        if describe::is_frequent(event) {
+            return;
+        }
+        let text = describe::sentence(event, |id| describe::name_of(&self.machines, id));
         let name = describe::partition_of(event);
         let log = name.and_then(|name| self.replicas.log_named(node, name));
         match (name, log) {
@@ -94,6 +113,7 @@ impl World {
             (Some(name), None) => trace.line(now, Some(node), format!("{name} {text}")),
             (None, _) => trace.line(now, Some(node), text),
         }
+        trace.attach(event);
     }
 
     /// What an observation says about a replica.
@@ -150,8 +170,8 @@ impl World {
             Observation::UncleanElection { partition, leader, leader_epoch, .. } => {
                 if !self.ledger.wants_unclean(partition) {
                     let sentence = format!(
-                        "broker {leader} was neither in sync nor eligible and leads in epoch {leader_epoch}; the \
-                         topic would rather wait"
+                        "broker {leader} became leader in epoch {leader_epoch} although it was neither in the ISR nor eligible; the \
+                         topic has unclean elections disabled"
                     );
                     return self.ledger.violate(Check::Ldr, self.now(), partition.to_string(), sentence);
                 }
@@ -231,9 +251,8 @@ impl World {
         let Some(node) = self.broker(replica) else { return };
         let fenced = self.machines[controller].process.as_ref().map(|process| &process.fenced);
         if fenced.is_some_and(|fenced| fenced.contains(&replica)) {
-            let sentence = format!(
-                "n{controller} takes n{node} into the ISR in epoch {epoch}, and has fenced it before"
-            );
+            let sentence =
+                format!("n{controller} added the fenced broker n{node} to the ISR in epoch {epoch}");
             return self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
         }
         let proposed =
@@ -241,7 +260,7 @@ impl World {
         let mut meant = proposed.iter().filter(|(id, _)| *id == replica).map(|(_, life)| *life).peekable();
         if meant.peek().is_some() && meant.all(|life| life >= 0 && life != broker_epoch) {
             let sentence = format!(
-                "n{node} is taken into the ISR in epoch {epoch} for what an earlier life had; it is in its life {broker_epoch}"
+                "n{node} was added to the ISR in epoch {epoch} with a stale broker epoch; its current one is {broker_epoch}"
             );
             return self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
         }
@@ -251,12 +270,15 @@ impl World {
         }
         self.hit(Point::JoinedIsr);
         if let Some(difference) = self.replicas.lacks(name, epoch, node) {
-            let sentence = format!("n{node} is taken into the ISR in epoch {epoch}: {}", difference.sentence);
+            let sentence = format!(
+                "n{node} was added to the ISR in epoch {epoch} without all committed records; {}",
+                difference.sentence
+            );
             return self.ledger.violate(Check::Div, self.now(), name.to_string(), sentence);
         }
         if self.is_unseen(name, epoch, node) {
             let sentence = format!(
-                "n{node} is taken into the ISR in epoch {epoch}, and has not fetched from its leader since it started"
+                "n{node} was added to the ISR in epoch {epoch}, but has not fetched from the leader since it restarted"
             );
             self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
         }
@@ -403,7 +425,7 @@ impl World {
         let name = truth.name.to_string();
         let check = if name.starts_with(METADATA_TOPIC) { Check::Meta } else { Check::Ack };
         let sentence = format!(
-            "n{node} leads in epoch {epoch}: {}; {losers} replicas have lost it, {} of them may{copies}",
+            "n{node} became leader in epoch {epoch} without a committed record; {}; replicas that lost it: {losers} (the settings tolerate {}){copies}",
             missing.sentence,
             truth.terms.min_isr.saturating_sub(1)
         );
@@ -428,16 +450,17 @@ impl World {
             if lost_since {
                 return;
             }
-            let sentence =
-                format!("n{node} follows and takes {offset} for committed; leaders know of {before}");
+            let sentence = format!(
+                "follower n{node} advanced its high watermark to {offset}, but leaders committed only up to {before}"
+            );
             return self.ledger.violate(Check::Div, now, name.to_string(), sentence);
         }
         if let Some(epoch) = log.leads.filter(|_| offset > before && &*name.topic == METADATA_TOPIC)
             && log.epoch_at(offset - 1) != epoch
         {
             let sentence = format!(
-                "n{node} leads in epoch {epoch} and takes {offset} for committed, where its log has epoch {}: a majority \
-                 that holds what an earlier leader wrote does not commit it",
+                "leader n{node} of epoch {epoch} advanced the high watermark to {offset} over a record of the earlier epoch {}; a majority \
+                 does not commit the records of an earlier leader",
                 log.epoch_at(offset - 1)
             );
             return self.ledger.violate(Check::Meta, now, name.to_string(), sentence);
@@ -452,8 +475,18 @@ impl World {
             let (holding, lost, needed) = truth.holders(node);
             self.watch_voters(index);
             if holding + lost < needed {
+                let held = match self.replicas.partition(index).terms.policy {
+                    FlushPolicy::Synced => "synced",
+                    FlushPolicy::Written => "written",
+                };
+                let replicas = match holding {
+                    0 => "no replica has".to_owned(),
+                    1 => "only 1 replica has".to_owned(),
+                    _ => format!("only {holding} replicas have"),
+                };
                 let sentence = format!(
-                    "n{node} takes {offset} for committed; {holding} replicas hold it, and {needed} must"
+                    "n{node} advanced the high watermark to {offset}, but {replicas} {held} offset {} ({needed} required)",
+                    offset - 1
                 );
                 self.ledger.violate(Check::Ack, now, name.to_string(), sentence);
             }
@@ -475,7 +508,8 @@ impl World {
                 voters.get(&config.node_id).filter(|voter| Some(voter.directory) == machine.directory)?;
             let recorded = &voter.host;
             let (id, found) = (config.node_id, &listener.advertised_host);
-            (recorded != found).then(|| format!("voter {id} is found at {found}, and recorded at {recorded}"))
+            (recorded != found)
+                .then(|| format!("voter {id} listens at {found}, but is recorded at {recorded}"))
         })
     }
 

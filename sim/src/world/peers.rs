@@ -17,6 +17,7 @@ use super::{Event, World};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
+use crate::describe::plain;
 use crate::network::{Caller, Direction, NodeId, Packet, Stamp};
 use crate::panics;
 
@@ -153,7 +154,7 @@ impl World {
             match panics::catch(|| encode_peer_request(&request)) {
                 Ok(segments) => Packet::RequestFrame(segments.to_bytes().slice(4..)),
                 Err(message) => {
-                    let object = format!("{:?}", request.header);
+                    let object = format!("{}", plain(&request.header));
                     return self.ledger.violate(Check::Crash, self.now(), object, message);
                 }
             }
@@ -190,16 +191,16 @@ impl World {
                 if expected == Some(correlation_id) {
                     self.answer_peer(place, index, correlation_id, body.expect("silence is not sent"));
                 } else {
-                    self.reject_answer(place, format!("#{correlation_id} where {expected:?} was due"));
+                    self.reject_answer(place, format!("#{correlation_id} instead of {}", plain(&expected)));
                 }
             }
             Packet::ReplyFrame(_, _, bytes) => {
                 let Some(header) = outgoing.waiting.pop_front() else {
-                    return self.reject_answer(place, "an answer to nothing".to_owned());
+                    return self.reject_answer(place, "an unsolicited response".to_owned());
                 };
                 match parse_answer(bytes, &header) {
                     Ok(response) => self.answer_peer(place, index, header.correlation_id, response),
-                    Err(error) => self.reject_answer(place, format!("{error:?}")),
+                    Err(error) => self.reject_answer(place, format!("{}", plain(&error))),
                 }
             }
             Packet::Open | Packet::Request(_) | Packet::RequestFrame(_) => {
@@ -250,8 +251,8 @@ impl World {
     }
 
     fn reject_answer(&mut self, (node, _, channel): Place, what: String) {
-        let object = format!("n{node} ({channel:?})");
-        self.ledger.violate(Check::Reply, self.now(), object, format!("was answered with {what}"));
+        let object = format!("n{node} ({})", plain(&channel));
+        self.ledger.violate(Check::Reply, self.now(), object, format!("received {what}"));
     }
 
     /// Something came for a process that is gone, or for a channel it has closed: its kernel says so.

@@ -5,6 +5,7 @@ use klamm_core::types::{LeaderEpoch, Offset, TopicPartition};
 use klamm_wire::ApiKey;
 
 use super::World;
+use crate::chronicle::name_of;
 use crate::describe;
 use crate::network::{Direction, Host, NodeId, Packet};
 
@@ -85,9 +86,10 @@ impl World {
         let Some(scripted) = &mut self.scripted else { return };
         // Files name brokers by their ids here.
         let Some(text) = describe::change(event, |id| id.to_string()) else { return };
-        let text =
-            describe::partition_of(event).map_or_else(|| text.clone(), |name| format!("{name} {text}"));
-        scripted.heard.push(Heard::Says(node, text));
+        // A script may also quote the line of the trace.
+        let traced = describe::sentence(event, |id| describe::name_of(&self.machines, id));
+        let partition = describe::partition_of(event).map_or(String::new(), |name| format!("{name} "));
+        scripted.heard.push(Heard::Says(node, format!("{partition}{text}\n{partition}{traced}")));
     }
 
     /// The ends of a packet's way.
@@ -132,7 +134,11 @@ impl World {
             scripted.held.push((index, direction));
             self.network.hold(index, direction);
         }
-        self.tell(|| format!("** {} {from:?} to {to:?}: {fate:?}", api.name()));
+        self.tell(|| {
+            let kind = if is_answer { "response" } else { "request" };
+            let what = if fate == Fate::Held { "held back" } else { "dropped" };
+            format!("** {} {kind} from {} to {} is {what}", api.name(), name_of(from), name_of(to))
+        });
         fate
     }
 

@@ -35,6 +35,9 @@ pub(super) fn row(scenario: &Scenario, outcome: &RunOutcome, as_expected: bool) 
         "acknowledged": outcome.records.0 + outcome.excused.total(),
         "lost": Value::Object(lost.collect()),
         "strikes": outcome.decisions.len(),
+        "start_up_events": outcome.start_up.1,
+        "records": outcome.counts.json(),
+        "commit": crate::COMMIT,
     })
 }
 
@@ -99,12 +102,15 @@ fn print_summary(scenario: &Scenario, played: &[Played], context: &Context) {
             .chain([0, 50, 90, 100].map(|part| at(part).to_string()))
             .collect()
     };
-    let mut rows: Vec<Vec<String>> =
-        vec![line("acknowledged", &|outcome| outcome.records.0 + outcome.excused.total())];
+    let mut rows: Vec<Vec<String>> = vec![
+        line("acknowledged", &|outcome| outcome.counts.acknowledged),
+        line("lost", &|outcome| outcome.counts.lost),
+    ];
     for excuse in Excuse::ALL {
         if played.iter().any(|(_, outcome, _)| outcome.excused_before.count(excuse) > 0) {
             rows.push(line(excuse.slug(), &|outcome| outcome.excused_before.count(excuse)));
         }
     }
+    rows.push(line("lost in the final audit", &|outcome| outcome.counts.lost_in_audit));
     print_table(context, &["RECORDS", "SEEDS WITH ANY", "LEAST", "MEDIAN", "P90", "MOST"], rows);
 }

@@ -11,6 +11,7 @@ use klamm_sim::run::{Options, run};
 use klamm_sim::shrink::{Shrunk, token};
 use klamm_sim::trace::Detail;
 
+use super::results::trace_text;
 use super::{make_report_directory, save};
 use crate::exit::{Exit, Failure, Outcome};
 use crate::pages::run::{Subject, page};
@@ -24,7 +25,7 @@ pub(super) fn save_page(
     subject: Subject,
 ) -> Outcome {
     let mut subject = subject;
-    subject.notes.push(("What the seed stands for".to_owned(), options.plan(seed).to_string()));
+    subject.notes.push(("Configuration and workload of the seed".to_owned(), options.plan(seed).to_string()));
     let outcome = run(seed, &Options { trace: Some(Detail::Film), ..options.clone() });
     save(&directory.join(format!("{name}.html")), &page(subject, &outcome))
 }
@@ -36,9 +37,9 @@ pub(super) fn save_run(directory: &Path, name: &str, seed: u64, options: &Option
     let subject = Subject {
         name: format!("Seed {seed}"),
         again: vec![
-            again("The same run again", line.clone()),
-            again("What nodes and replicas become", format!("{line} --trace")),
-            again("The smallest run that fails like it", line.replacen("sim run", "sim shrink", 1)),
+            again("Repeat the run", line.clone()),
+            again("Trace its state changes", format!("{line} --trace")),
+            again("Shrink it, if it fails", line.replacen("sim run", "sim shrink", 1)),
         ],
         ..Subject::default()
     };
@@ -47,15 +48,15 @@ pub(super) fn save_run(directory: &Path, name: &str, seed: u64, options: &Option
     let outcome = run(seed, &options);
     let file = |extension: &str| directory.join(format!("seed-{seed}.{extension}"));
     save(&file("run"), &replay::write(&outcome, &options))?;
-    save(&file("trace"), &outcome.trace.map(|trace| trace.render()).unwrap_or_default())
+    save(&file("trace"), &trace_text(&outcome))
 }
 
 /// The page of the smallest run that fails like another one.
 pub(super) fn save_shrunk(directory: &Path, name: &str, shrunk: &Shrunk) -> Outcome {
     let line = format!("klamm sim replay {}", token(shrunk));
     let subject = Subject {
-        name: format!("Seed {}, made smaller,", shrunk.seed),
-        again: vec![Again { purpose: "The same run again".to_owned(), line }],
+        name: format!("Shrunk run of seed {}", shrunk.seed),
+        again: vec![Again { purpose: "Repeat the run".to_owned(), line }],
         ..Subject::default()
     };
     save_page(directory, name, shrunk.outcome.seed, &shrunk.options, subject)

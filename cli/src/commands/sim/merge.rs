@@ -20,10 +20,10 @@ two of them counts once, and one that has ended in two ways is an error. What co
 one machine would have written, byte for byte.
 
 Exit codes:
-  0  every seed was run, and every promise was kept
+  0  every seed was run, without a violation
   1  seeds are missing
   2  a file cannot be read, or belongs to another campaign
-  3  a promise was broken")]
+  3  a run found a violation")]
 pub(super) struct MergeCommand {
     /// Files runs.jsonl of shards, or directories that hold one
     #[arg(required = true)]
@@ -45,7 +45,11 @@ impl MergeCommand {
         let Some(options) = merged.options().cloned() else {
             return Err(Failure::new(Exit::Usage, "there is nothing to merge", "the files are empty"));
         };
-        let summary = merged.summary;
+        let mut summary = merged.summary;
+        if summary.commits.is_empty() {
+            // Earlier versions did not record theirs, and it is not the commit of this program.
+            summary.commits.insert("unknown".to_owned());
+        }
         let report = Report { options: &options, summary: &summary, wall_ms: 0 };
         if let Some(directory) = &self.report {
             make_report_directory(directory)?;

@@ -20,7 +20,7 @@ Runs that come near are varied in two ways: other luck, or the same run with a f
 moment that was wanted. An unknown name prints all events. The name of a flaw (klamm bugs) stands for
 the place in the code where that mistake would change something.
 
-Exit codes: 0 if every promise was kept, 3 if one was broken.")]
+Exit codes: 0 without a violation, 3 with one.")]
 pub(super) struct SearchCommand {
     /// What to come near to
     #[arg(long, value_name = "EVENT", value_parser = goal)]
@@ -90,6 +90,7 @@ impl SearchCommand {
                 "varied": share(varied),
                 "failure": violation.map(ToString::to_string),
                 "token": again,
+                "commit": crate::COMMIT,
             }));
         }
         print_line(&format!(

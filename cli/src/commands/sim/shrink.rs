@@ -38,7 +38,7 @@ impl ShrinkCommand {
         let budget = Budget { seconds: self.budget, jobs: jobs(self.jobs), interrupted: &interruption() };
         let shrunk = shrink_within(self.seed, &self.how.options(None), &budget, context);
         let Some((shrunk, seconds)) = shrunk else {
-            print_line(&format!("seed {}: every promise kept; there is nothing to shrink", self.seed));
+            print_line(&format!("seed {}: no violation; there is nothing to shrink", self.seed));
             return Ok(());
         };
         print_shrunk(&shrunk, seconds, context);
@@ -78,7 +78,7 @@ pub(super) fn shrink_within(
 /// What a shrinking has come to, and the line that runs the result again.
 pub(super) fn print_shrunk(shrunk: &Shrunk, seconds: f64, context: &Context) {
     let Shrunk { seed, outcome, before, runs, strikes_before, .. } = shrunk;
-    let ratio = shrunk.ratio_tenths();
+    let (events_before, events) = (before.0 - shrunk.start_up_before, outcome.events_after_start_up());
     let token = token(shrunk);
     let failure = outcome.failure.as_ref().map(ToString::to_string).unwrap_or_default();
     if context.is_json() {
@@ -94,19 +94,19 @@ pub(super) fn print_shrunk(shrunk: &Shrunk, seconds: f64, context: &Context) {
             "seconds": seconds,
             "failure": failure,
             "token": token,
+            "start_up_events_before": shrunk.start_up_before,
+            "start_up_events": outcome.start_up.1,
+            "records": outcome.counts.json(),
+            "commit": crate::COMMIT,
         });
         return print_line(&row.to_string());
     }
     print_line(&format!(
-        "seed {seed} shrunk {}.{} times: {} of {} events, {} of {} ms simulated, {} of {strikes_before} strikes, in {runs} runs and {seconds:.1} s",
-        ratio / 10,
-        ratio % 10,
-        outcome.events,
-        before.0,
+        "seed {seed} shrunk to {events} of {events_before} events after start-up, {} of {} ms simulated, {} of {strikes_before} faults, in {runs} runs and {seconds:.1} s",
         outcome.simulated.as_ms(),
         before.1,
         outcome.decisions.len(),
     ));
-    print_line(&format!("  {failure}"));
+    print_line(&format!("  {failure}\n  {}", outcome.counts));
     print_line(&format!("  again: klamm sim replay {token}"));
 }

@@ -21,7 +21,7 @@ use crate::render::{print_json, print_line, print_table, print_text};
 pub(super) struct Travel {
     #[command(flatten)]
     look: Look,
-    /// Leaves one strike of a fault out, as in crash.2 (its third turn), and says where the run goes another way
+    /// Leaves one strike of a fault out, as in crash.2 (its third turn), and compares both runs
     #[arg(long, value_name = "FAULT.TURN", value_parser = strike, conflicts_with = "at")]
     but: Option<(usize, u32)>,
 }
@@ -203,18 +203,37 @@ pub(in crate::commands) fn tell_parting(
             "parting": parting,
             "failure_with": failure(before),
             "failure_without": failure(after),
+            "records_with": before.counts.json(),
+            "records_without": after.counts.json(),
+            "commit": crate::COMMIT,
         }));
     }
     print_line(&format!("left out, at {time}: {text}"));
     if let Some((line, (one, other))) = parting {
-        print_line(&format!("the runs part at line {} of the trace:", line + 1));
+        print_line(&format!("the runs diverge at line {} of the full trace:", line + 1));
         print_line(&format!("  with it     {one}\n  without it  {other}"));
     }
+    let row = |name: &str, value: &dyn Fn(&RunOutcome) -> u64| {
+        let (with, without) = (value(before), value(after));
+        let change = i128::from(without) - i128::from(with);
+        let change = if change == 0 { "0".to_owned() } else { format!("{change:+}") };
+        vec![name.to_owned(), with.to_string(), without.to_string(), change]
+    };
+    let rows = vec![
+        row("records sent", &|run| run.counts.sent),
+        row("acknowledged", &|run| run.counts.acknowledged),
+        row("lost", &|run| run.counts.lost),
+        row("lost in the final audit", &|run| run.counts.lost_in_audit),
+        row("events after start-up", &RunOutcome::events_after_start_up),
+        row("simulated ms", &|run| run.simulated.as_ms()),
+    ];
+    print_line("");
+    print_table(context, &["", "WITH IT", "WITHOUT IT", "CHANGE"], rows);
     let verdict = |outcome: &RunOutcome| {
         let failure = outcome.failure.as_ref();
-        failure.map_or("every promise kept".to_owned(), ToString::to_string)
+        failure.map_or(super::results::verdict(outcome).to_owned(), ToString::to_string)
     };
-    print_line(&format!("with it:     {}\nwithout it:  {}", verdict(before), verdict(after)));
+    print_line(&format!("\nwith it:     {}\nwithout it:  {}", verdict(before), verdict(after)));
 }
 
 #[cfg(test)]
