@@ -76,6 +76,16 @@ fn a_report_names_anomaly_operations_and_events() {
 }
 
 #[test]
+fn the_verdict_names_faults_that_were_not_injected() {
+    let note = r#"{"process":"nemesis","type":"info","f":"not-tested","value":"clock, damage"}"#;
+    let history = format!("{VALID}{note}\n");
+    let text = stdout(&on(&history, &["check"]));
+    assert!(text.contains("Not tested: clock, damage."), "{text}");
+    let report: Value = serde_json::from_slice(&on(&history, &["check", "-o", "json"]).stdout).expect("JSON");
+    assert_eq!(report["not_tested"], serde_json::json!(["clock", "damage"]));
+}
+
+#[test]
 fn a_report_for_programs_is_one_json_object() {
     let output = on(LOST, &["check", "-o", "json"]);
     let report: Value = serde_json::from_str(&stdout(&output)).expect("JSON");

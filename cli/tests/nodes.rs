@@ -26,7 +26,6 @@ fn processes_of(directory: &Path) -> Vec<String> {
 fn nodes_that_are_killed_and_paused_lose_nothing_and_leave_nothing() {
     let (work, results) = (TempDir::new().expect("a directory"), TempDir::new().expect("a directory"));
     let history = results.path().join("history.jsonl");
-    // Of all seeds that begin with one of each, this one is soon done.
     let faults = ["--nodes", "3", "--nemesis", "kill,pause", "--seed", "3128", "--seconds", "600"];
     let output = ["--rate", "1000", "-o", "json", "--history", history.to_str().expect("a name")];
     let arguments = [["jepsen", "run"].as_slice(), &faults, &output].concat();
@@ -43,6 +42,7 @@ fn nodes_that_are_killed_and_paused_lose_nothing_and_leave_nothing() {
     assert_eq!(nodes.len(), 3, "{nodes:?}");
     let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(report["valid"], true, "{report}");
+    assert_eq!(report["not_tested"], serde_json::json!([]), "the first two faults are one of each");
     assert!(report["counts"]["sent"].as_u64().expect("a count") > 0, "{report}");
     assert_eq!(processes_of(work.path()), Vec::<String>::new());
     assert_eq!(fs::read_dir(work.path()).expect("it is there").count(), 0, "a directory was left");

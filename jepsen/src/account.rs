@@ -21,6 +21,8 @@ pub const READ_BACK: &str = "read-back";
 pub const ENDED: &str = "ended";
 /// The cluster was not whole again in time.
 pub const NOT_RECOVERED: &str = "not-recovered";
+/// The enabled faults that were not injected in time, separated by commas.
+pub const NOT_TESTED: &str = "not-tested";
 /// A fault is over.
 pub const HEAL: &str = "heal";
 /// Nodes are without power now. What that excuses is told later, as `power-loss`.
@@ -211,7 +213,7 @@ impl Accountant {
                 }
             }
             // What a fault excuses, told after it; or, without the fault, all that is known of it.
-            "failover" => {}
+            "failover" | NOT_TESTED => {}
             "power-loss" if is_open(POWER_OFF) => {}
             _ => account.faults.push(Struck { time, healed: None, name: name.to_owned(), text }),
         }

@@ -46,7 +46,7 @@ impl Gathered {
         let event = self.events;
         self.events += 1;
         // What is told of the run, and was done to nobody.
-        if matches!(op.function.name(), account::PROMISE | account::READ_BACK) {
+        if matches!(op.function.name(), account::PROMISE | account::READ_BACK | account::NOT_TESTED) {
             return;
         }
         self.is_timed |= op.time.is_some();
@@ -156,6 +156,7 @@ pub(crate) fn page(
     verdict: &Verdict,
     events: &Events,
     gathered: &Gathered,
+    untested: Option<&str>,
 ) -> String {
     let violated = verdict.violated();
     let first =
@@ -164,13 +165,18 @@ pub(crate) fn page(
     let (lanes, lanes_end) = gathered.lanes(&named);
     let counts = &verdict.counts;
     let fact = |name: &str, value: u64| (name.to_owned(), value.to_string());
+    let lead = match violated.as_slice() {
+        [] => "No violation was found.".to_owned(),
+        violated => format!("Found: {}.", violated.join(", ")),
+    };
+    let warning = match klamm_jepsen::report::has_lost(verdict) {
+        true => Some("No violation, but data was lost"),
+        false => untested.map(|_| "No violation, but some faults were not tested"),
+    };
     let page = History {
         title: format!("{name} is {}", if verdict.is_valid() { "valid" } else { "not valid" }),
         holds: verdict.is_valid(),
-        lead: match violated.as_slice() {
-            [] => "No violation was found.".to_owned(),
-            violated => format!("Found: {}.", violated.join(", ")),
-        },
+        lead: untested.map_or(lead.clone(), |untested| format!("{lead} {untested}")),
         facts: vec![
             fact("events", counts.events),
             fact("succeeded", counts.ok),
@@ -200,7 +206,7 @@ pub(crate) fn page(
         end: gathered.end(),
         events: events.iter().map(|(event, text)| format!("#{event} {}\n", text.trim_end())).collect(),
     };
-    page.page()
+    page.page_with_warning(warning)
 }
 
 /// What was found, with the operations it names.

@@ -19,6 +19,7 @@ mod namespaces;
 mod nemesis;
 mod network;
 mod node;
+mod schedule;
 
 pub use cluster::{Cluster, ClusterConfig, Ended, Lacking};
 pub use fault::Fault;

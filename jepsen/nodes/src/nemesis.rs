@@ -11,6 +11,7 @@ use crate::cluster::{Cluster, Ended};
 use crate::fault::Fault;
 use crate::network::{CLIENTS, Party};
 use crate::node::Node;
+use crate::schedule::Schedule;
 
 /// How long a fault lasts, and how long it is quiet before the next one, in milliseconds.
 const LASTS_MS: std::ops::Range<u64> = 500..6_000;
@@ -49,7 +50,11 @@ pub struct Summary {
 #[derive(Debug)]
 pub struct Nemesis {
     cluster: Cluster,
-    faults: Vec<Fault>,
+    schedule: Schedule,
+    /// The enabled faults, and how long after the start each was first injected.
+    firsts: BTreeMap<Fault, Option<Duration>>,
+    /// How long faults were injected.
+    worked: Duration,
     random: Rng,
     /// Nodes that crashed since all were seen in sync.
     crashed: BTreeSet<Party>,
@@ -63,9 +68,26 @@ impl Nemesis {
     pub fn new(cluster: Cluster, faults: Vec<Fault>, seed: u64) -> Self {
         let is_lacking = |fault| cluster.lacking().iter().any(|lacking| lacking.faults.contains(fault));
         assert!(!faults.iter().any(is_lacking), "{faults:?} cannot all be had here");
-        let random = Rng::with_seed(seed);
+        let mut random = Rng::with_seed(seed);
+        let firsts = faults.iter().map(|fault| (*fault, None)).collect();
+        let schedule = Schedule::new(faults, &mut random);
         let bad_disk = cluster.nodes[usize::try_from(seed).unwrap_or(0) % cluster.nodes.len()].id;
-        Self { cluster, faults, random, crashed: BTreeSet::new(), bad_disk, summary: Summary::default() }
+        let (crashed, summary) = Default::default();
+        Self { cluster, schedule, firsts, worked: Duration::ZERO, random, crashed, bad_disk, summary }
+    }
+
+    /// Paces the faults so that each is injected at least once in a run of this length.
+    #[must_use]
+    pub fn within(mut self, length: Duration) -> Self {
+        self.schedule.length = Some(length);
+        self
+    }
+
+    /// After [`Self::run`]: the enabled faults that were never injected, or first injected too late to have an effect on clients.
+    pub fn untested(&self) -> Vec<Fault> {
+        let is_late =
+            |first: Duration| self.worked.saturating_sub(first) < Duration::from_millis(LASTS_MS.start);
+        self.firsts.iter().filter(|(_, first)| first.is_none_or(is_late)).map(|(fault, _)| *fault).collect()
     }
 
     /// Works until the other end of `stop` is gone; then everything is healed and every node started.
@@ -79,34 +101,39 @@ impl Nemesis {
         mut is_whole: impl FnMut() -> bool,
         mut tell: impl FnMut(Happening),
     ) -> Result<(), String> {
-        let wait = |milliseconds| {
-            let waited = stop.recv_timeout(Duration::from_millis(milliseconds));
-            waited == Err(RecvTimeoutError::Timeout)
-        };
+        let wait = |time| stop.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+        let started = Instant::now();
         loop {
+            let limit = self.schedule.limit(started.elapsed());
             // Now and then the next fault meets a cluster that has not got over the last one. Always, and there would be
             // little left to lose.
-            let patience = if self.random.u8(..4) == 0 { Duration::ZERO } else { PATIENCE };
+            let patience = if self.random.u8(..4) == 0 { Duration::ZERO } else { PATIENCE.min(limit) };
             let healed = Instant::now();
             while !is_whole() {
                 // Who has ended by himself is started again, as a supervisor does.
                 self.tend(&mut tell)?;
-                if healed.elapsed() >= patience || !wait(200) {
+                if healed.elapsed() >= patience || !wait(Duration::from_millis(200)) {
                     break;
                 }
             }
-            if !wait(self.random.u64(QUIET_MS)) {
+            let quiet = Duration::from_millis(self.random.u64(QUIET_MS));
+            let goes_on = wait(quiet.min(limit.saturating_sub(healed.elapsed())));
+            self.worked = self.elapsed(started);
+            if !goes_on {
                 break;
             }
             self.look(&mut tell);
             if !self.crashed.is_empty() && is_whole() {
                 self.crashed.clear();
             }
-            let Some(fault) = self.random.choice(&self.faults).copied() else { continue };
+            let Some(fault) = self.schedule.next(&mut self.random) else { continue };
             let sentence = self.strike(fault)?;
             *self.summary.faults.entry(fault).or_default() += 1;
             tell(Happening::Struck(fault, sentence));
-            let goes_on = wait(self.random.u64(LASTS_MS));
+            self.firsts.entry(fault).or_default().get_or_insert(started.elapsed());
+            let lasts = Duration::from_millis(self.random.u64(LASTS_MS));
+            let goes_on = wait(lasts.min(limit).max(Duration::from_millis(LASTS_MS.start)));
+            self.worked = self.elapsed(started);
             self.look(&mut tell);
             if fault == Fault::PowerLoss {
                 // Told when the last answers from before have arrived, so that it covers them.
@@ -133,6 +160,11 @@ impl Nemesis {
     /// What was done, and the cluster.
     pub fn finish(self) -> (Summary, Cluster) {
         (self.summary, self.cluster)
+    }
+
+    /// The time since the start, as far as clients were working in it.
+    fn elapsed(&self, started: Instant) -> Duration {
+        started.elapsed().min(self.schedule.length.unwrap_or(Duration::MAX))
     }
 
     fn look(&mut self, mut tell: impl FnMut(Happening)) {

@@ -9,7 +9,7 @@ use clap::{Args, ValueEnum};
 use klamm_jepsen::contract::{Acks, Circumstances, Fault, Flush};
 use klamm_jepsen::history::{Op, Reader, Syntax, write_edn, write_json};
 use klamm_jepsen::verdict::{Rules, Verdict};
-use klamm_jepsen::{Anomaly, Bounds, Checker, Options, report};
+use klamm_jepsen::{Anomaly, Bounds, Checker, Options, account, report};
 
 use super::{open, unreadable};
 use crate::commands::sim::{make_report_directory, save, say_page};
@@ -134,7 +134,11 @@ impl Judging {
     /// # Errors
     /// A violation, or a history that cannot be read.
     pub(super) fn judge(&self, file: &Path, directory: Option<&Path>, context: &Context) -> Outcome {
-        let verdict = self.verdict(file, context)?;
+        let (verdict, untested) = self.verdict(file, context)?;
+        let warning = (!untested.is_empty()).then(|| {
+            let faults = untested.join(", ");
+            format!("Not tested: {faults}. These faults were enabled, but not injected in time; use a larger --seconds.")
+        });
         if verdict.is_valid() && verdict.counts.sent == 0 && verdict.counts.polled == 0 {
             let what = format!("there is nothing to check in {}", file.display());
             let why =
@@ -142,12 +146,16 @@ impl Judging {
             return Err(Failure::new(Exit::Usage, what, why).next("use a history of Jepsen's Kafka workload"));
         }
         if let Some(directory) = directory {
-            save_page(directory, file, &verdict)?;
+            save_page(directory, file, &verdict, warning.as_deref())?;
         }
         if context.is_json() {
-            print_line(&report::json(&verdict));
+            let json = report::json(&verdict);
+            let fields = json.trim_end().strip_suffix('}').expect("it is an object");
+            let (untested, commit) = (serde_json::json!(untested), crate::COMMIT);
+            print_line(&format!("{fields},\"not_tested\":{untested},\"commit\":\"{commit}\"}}"));
         } else {
             print_text(&report::text(&verdict, &events(file, &verdict)));
+            warning.iter().for_each(|warning| print_line(warning));
             let may_lose = matches!(self.promise.flush, FlushOption::Written);
             if may_lose && verdict.is_valid() && !report::has_lost(&verdict) {
                 print_line(
@@ -177,7 +185,8 @@ impl Judging {
         }
     }
 
-    fn verdict(&self, file: &Path, context: &Context) -> Result<Verdict, Failure> {
+    /// The verdict, and the faults that the run enabled but did not inject in time.
+    fn verdict(&self, file: &Path, context: &Context) -> Result<(Verdict, Vec<String>), Failure> {
         let what = || format!("cannot judge {}", file.display());
         let read = AtomicU64::new(0);
         let (source, length) = open(file)?;
@@ -186,8 +195,12 @@ impl Judging {
         let mut checker = Checker::new(self.options());
         let mut op = Op::default();
         let mut events: u64 = 0;
+        let mut untested = Vec::new();
         while reader.read(&mut op).map_err(|error| unreadable(what(), error))? {
             checker.push(&op).map_err(|error| Failure::new(Exit::Usage, what(), error))?;
+            if op.function.name() == account::NOT_TESTED {
+                untested = op.scalar.to_string().split(',').map(|name| name.trim().to_owned()).collect();
+            }
             events += 1;
             if events.is_multiple_of(65_536) {
                 bar.set_position(read.load(Ordering::Relaxed));
@@ -197,12 +210,12 @@ impl Judging {
         bar.set_message("the verdict");
         let verdict = checker.verdict();
         bar.finish_and_clear();
-        Ok(verdict)
+        Ok((verdict, untested))
     }
 }
 
 /// Reads the history once more, and draws it.
-fn save_page(directory: &Path, file: &Path, verdict: &Verdict) -> Outcome {
+fn save_page(directory: &Path, file: &Path, verdict: &Verdict, untested: Option<&str>) -> Outcome {
     make_report_directory(directory)?;
     let what = || format!("cannot show {}", file.display());
     let again = File::open(file).map_err(|error| {
@@ -219,7 +232,10 @@ fn save_page(directory: &Path, file: &Path, verdict: &Verdict) -> Outcome {
         false => format!("klamm jepsen check {}", file.display()),
     };
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    save(&directory.join("index.html"), &page(&name, line, verdict, &events(file, verdict), &gathered))?;
+    save(
+        &directory.join("index.html"),
+        &page(&name, line, verdict, &events(file, verdict), &gathered, untested),
+    )?;
     say_page(directory);
     Ok(())
 }

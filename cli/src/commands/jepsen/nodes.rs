@@ -33,6 +33,9 @@ const WHOLE_MAX: Duration = Duration::from_secs(90);
 /// A cluster that does not say by then whether all is well is not well.
 const LOOK_MS: u32 = 2_000;
 
+/// With this much time for each fault, a fault can outlast a broker's session, and the cluster can recover before the next one.
+const SECONDS_PER_FAULT: u64 = 15;
+
 /// Who looks whether the cluster is whole.
 const CLIENT: &str = "klamm-jepsen-nemesis";
 
@@ -235,10 +238,20 @@ impl Nodes {
         }
     }
 
-    /// Lets faults strike from now on.
-    pub(super) fn trouble(self, shared: Arc<Shared>, bar: &ProgressBar) -> Result<Trouble, Failure> {
+    /// The default length of a run: a minute, or longer if the faults need it.
+    pub(super) fn seconds(&self) -> u64 {
+        (SECONDS_PER_FAULT * self.faults.len() as u64).max(60)
+    }
+
+    /// Injects faults from now on, for a run of this length.
+    pub(super) fn trouble(
+        self,
+        length: Duration,
+        shared: Arc<Shared>,
+        bar: &ProgressBar,
+    ) -> Result<Trouble, Failure> {
         let Self { cluster, faults, seed, options, is_quiet, .. } = self;
-        let mut nemesis = Nemesis::new(cluster, faults, seed);
+        let mut nemesis = Nemesis::new(cluster, faults, seed).within(length);
         let teller = Teller { shared, bar: bar.clone(), is_quiet };
         let (stop, stopped) = mpsc::channel();
         let mut admin = AdminSession::quiet(&options.clone().within_ms(Some(LOOK_MS)), CLIENT)?;
@@ -271,6 +284,10 @@ impl Trouble {
         let failed = |why: String| Failure::new(Exit::Failure, "cannot go on with the cluster", why);
         ended.map_err(failed)?;
         teller.note("failover", Atom::Nil);
+        let untested = nemesis.untested();
+        if !untested.is_empty() {
+            teller.note(account::NOT_TESTED, Atom::from(names(&untested).as_str()));
+        }
         teller.bar.set_message("waiting until all replicas are in sync; Ctrl-C ends at once");
         // Nobody may listen yet, if all have lost their power and take their time to start.
         let mut admin = AdminSession::quiet(&options.within_ms(Some(LOOK_MS)), CLIENT)?;
@@ -373,7 +390,10 @@ fn lagging(admin: &mut AdminSession) -> Result<Vec<String>, Failure> {
             topic.map_err(|error| Failure::new(Exit::Failure, format!("cannot see {name}"), error))?;
         for (index, partition) in &topic.partitions {
             if partition.leader.is_none() || partition.isr.len() < partition.replicas.len() {
-                lagging.push(format!("{name}-{index} has only {:?} in sync", partition.isr));
+                lagging.push(format!(
+                    "{name}-{index} has only [{}] in sync",
+                    crate::render::joined(&partition.isr)
+                ));
             }
         }
     }

@@ -49,7 +49,16 @@ impl NodesOptions {
 }
 
 impl Nodes {
-    pub(super) fn trouble(self, _: std::sync::Arc<Shared>, _: &ProgressBar) -> Result<Trouble, Failure> {
+    pub(super) fn seconds(&self) -> u64 {
+        match self.none {}
+    }
+
+    pub(super) fn trouble(
+        self,
+        _: std::time::Duration,
+        _: std::sync::Arc<Shared>,
+        _: &ProgressBar,
+    ) -> Result<Trouble, Failure> {
         match self.none {}
     }
 }

@@ -63,7 +63,7 @@ decides what may be lost, with --flush and --acks. The second of these loses ack
 pub(super) struct Run {
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// How long clients work [default: 10, and 60 with --nodes]
+    /// How long clients work [default: 10; with --nodes, 15 for each kind of fault, and at least 60]
     #[arg(long)]
     seconds: Option<u64>,
     /// Partitions of the topic
@@ -203,10 +203,11 @@ impl Run {
         let inside = admin.runtime.enter();
         self.start(&admin.runtime, &cluster, &shared, &mut tasks);
         drop(inside);
-        let seconds = self.seconds.unwrap_or(if nodes.is_some() { 60 } else { 10 });
+        let seconds = self.seconds.unwrap_or(nodes.as_ref().map_or(10, Nodes::seconds));
         let bar = progress_bar(context, Some(seconds), "{bar:30} {pos}/{len} s  {msg}");
-        let trouble = nodes.map(|nodes| nodes.trouble(shared.clone(), &bar)).transpose()?;
-        let waited = admin.runtime.block_on(wait(Duration::from_secs(seconds), &shared, &bar));
+        let length = Duration::from_secs(seconds);
+        let trouble = nodes.map(|nodes| nodes.trouble(length, shared.clone(), &bar)).transpose()?;
+        let waited = admin.runtime.block_on(wait(length, &shared, &bar));
         // Whoever waits for an answer has a better chance of getting it from a cluster that is well.
         let healed = trouble.map(Trouble::heal).transpose()?;
         waited?;
