@@ -58,7 +58,7 @@ fn a_node_is_answered_by_another() {
         (0..3).for_each(|id| ask(&mut world, id));
         let trace = trace_of(world, 100);
         for id in 0..3 {
-            assert!(trace.contains(&format!("n0  <- n1 (Quorum) is answered ApiVersions #{id}")), "{trace}");
+            assert!(trace.contains(&format!("n0  <- n1 (quorum) responds to ApiVersions #{id}")), "{trace}");
         }
     }
 }
@@ -74,7 +74,7 @@ fn a_node_that_is_gone_is_told_as_lost() {
     world.crash(1);
     ask(&mut world, 2);
     let trace = trace_of(world, 100);
-    assert!(trace.contains("n0  <- n1 (Quorum) is cut, up to #2"), "{trace}");
+    assert!(trace.contains("n0  <- n1 (quorum) is disconnected, up to #2"), "{trace}");
 }
 
 /// Goal: over a cut link a node learns nothing until its driver loses patience with connecting.
@@ -88,9 +88,9 @@ fn over_a_cut_link_nobody_answers() {
     world.on_links_changed(change, random);
     ask(&mut world, 0);
     let early = trace_of(world.clone(), 4_900);
-    assert!(!early.contains("n0  <- n1 (Quorum)"), "{early}");
+    assert!(!early.contains("n0  <- n1 (quorum)"), "{early}");
     let late = trace_of(world, 5_100);
-    assert!(late.contains("n0  <- n1 (Quorum) is cut, up to #0"), "{late}");
+    assert!(late.contains("n0  <- n1 (quorum) is disconnected, up to #0"), "{late}");
 }
 
 /// Goal: a request is executed after the node that sent it has given it up: the ghost request.
@@ -106,6 +106,6 @@ fn a_ghost_request_of_a_node_is_executed() {
     world.run_until(world.now().after_ms(50), |_| false);
     world.perform(0, Effect::Disconnect(CHANNEL));
     let trace = trace_of(world, 100);
-    assert!(trace.contains("asks ApiVersions v0 #1"), "{trace}");
-    assert!(!trace.contains("(Quorum) is answered ApiVersions #1"), "{trace}");
+    assert!(trace.contains("requests ApiVersions v0 #1"), "{trace}");
+    assert!(!trace.contains("(quorum) responds to ApiVersions #1"), "{trace}");
 }

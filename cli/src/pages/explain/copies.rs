@@ -90,9 +90,13 @@ impl History {
 
     fn add(&mut self, moved: &Move) {
         let is_original = moved.replica.leads == Some(moved.last_epoch);
-        // One fetch can span several epochs: a follower got the record of the latest leader among them that wrote here.
-        let originals = self.copies.iter().filter(|copy| copy.is_original).map(|copy| copy.epoch);
-        let copied = originals.filter(|epoch| *epoch <= moved.last_epoch && !is_original).max();
+        // One fetch can span several epochs. Unless the last of them wrote this offset, the record is that of the current leader.
+        let is_of_last = self.copies.iter().any(|copy| copy.epoch == moved.last_epoch);
+        let leader = self.elections.iter().max_by_key(|(.., epoch)| *epoch).map(|(_, node, _)| *node);
+        let source = self.copies.iter().rfind(|copy| Some(copy.node) == leader && copy.removed.is_none());
+        let copied = source
+            .map(|copy| copy.epoch)
+            .filter(|epoch| *epoch < moved.last_epoch && !is_of_last && !is_original);
         self.copies.push(Copy {
             node: moved.replica.node,
             epoch: copied.unwrap_or(moved.last_epoch),
