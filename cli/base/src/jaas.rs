@@ -175,7 +175,7 @@ fn combine(
 pub fn check_class(class: &str, options: &Options) -> Result<(), String> {
     let known = [PLAIN, SCRAM, OAUTHBEARER, KERBEROS];
     if !known.contains(&class) {
-        let class = class.escape_default();
+        let class = klamm_core::security::jaas::shown_class(class);
         return Err(format!("Klamm cannot load the Java class {class}; it implements {}", known.join(", ")));
     }
     let lists =

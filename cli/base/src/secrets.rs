@@ -38,9 +38,14 @@ const SWALLOWED: [&str; 12] = [
     "sasl.oauthbearer.",
 ];
 
-/// A key as it may be printed. An unknown key without a value may be a password on a line of its own.
+/// A key as it may be printed. An unknown key may be part of a password if it has no value, or if the value looks like the rest
+/// of a JAAS text.
 pub fn shown_key(key: &str, value: &str, is_known: bool) -> String {
-    if is_known || looks_like_key(key) && !value.is_empty() { key.to_owned() } else { HIDDEN.to_owned() }
+    let value = value.trim_end();
+    let is_fragment = value.is_empty()
+        || value.matches('"').count() % 2 == 1
+        || value.ends_with(';') && !value.contains('=');
+    if is_known || looks_like_key(key) && !is_fragment { key.to_owned() } else { HIDDEN.to_owned() }
 }
 
 /// The value of a key as it may be printed.
@@ -118,6 +123,8 @@ mod tests {
             ("\"hush\";", "", false),
             ("MIIEvhush", "", false),
             ("my.hush", "", false),
+            ("my.hush", "word\";", false),
+            ("my.hush", "word\" user_other=\"x\";", false),
             ("ssl.keystore.pasword", "hush", false),
             ("num.partitions", "3ssl.key.password=hush", true),
             ("sasl.oauthbearer.token.endpoint.url", "https://id:hush@example.test/token?key=hush", true),
@@ -125,6 +132,7 @@ mod tests {
             let line = format!("{}={}", shown_key(key, value, is_known), shown_value(key, value, is_known));
             assert!(!line.contains("hush"), "{line}");
         }
+        assert_eq!(klamm_core::security::jaas::shown_class("my.hush"), HIDDEN);
         assert_eq!(shown_value("log.dirs", "/secrets/a,/b", true), "/secrets/a,/b");
         assert_eq!(shown_key("no.such.key", "1", false), "no.such.key");
     }

@@ -347,7 +347,7 @@ impl Reader<'_> {
         };
         let class = jaas::class_of(mechanism);
         if *module.class != *class {
-            self.refuse(&key, format!("{mechanism} needs {class}, not {}", module.class.escape_default()));
+            self.refuse(&key, format!("{mechanism} needs {class}, not {}", jaas::shown_class(&module.class)));
             return None;
         }
         Some((key, module))

@@ -33,6 +33,16 @@ pub fn class_of(mechanism: Mechanism) -> &'static str {
     }
 }
 
+/// A login module's class as an error may show it. In a malformed text, a password can stand in its place.
+pub fn shown_class(class: &str) -> &str {
+    let is_name = |part: &str| part.chars().all(|it| it.is_ascii_alphanumeric() || it == '_' || it == '$');
+    let is_qualified = class.rsplit_once('.').is_some_and(|(package, name)| {
+        package.contains('.') && name.starts_with(|first: char| first.is_ascii_uppercase())
+    });
+    let is_class = (is_qualified || class.ends_with("LoginModule")) && class.split('.').all(is_name);
+    if is_class { class } else { "(hidden)" }
+}
+
 /// A login module with its options.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoginModule {
