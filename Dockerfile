@@ -1,4 +1,4 @@
-# A small image with Klamm, configured like Kafka's own: docs/containers.md.
+# A small image with Klamm, configured like Kafka's own: docs/operate/containers.md.
 #
 #     docker build -t klamm .
 #     docker run -p 9092:9092 klamm

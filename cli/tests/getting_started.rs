@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use broker::Broker;
 
 const README: &str = include_str!("../../README.md");
-const PAGE: &str = include_str!("../../docs/getting-started.md");
+const PAGE: &str = include_str!("../../docs/use/getting-started.md");
 
 /// The commands in the shell blocks of a page, without comments.
 fn commands(page: &str) -> impl Iterator<Item = &str> {

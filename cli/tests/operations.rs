@@ -253,7 +253,7 @@ fn stop_checks_and_status_follow_failures() {
     let status = cluster.expect(4, "cluster status");
     has(&status, "no controller quorum: 1 of 3 voters reachable");
     has(&status, "unreachable");
-    has(&status, "docs/runbook.md");
+    has(&status, "docs/operate/runbook.md");
     assert_eq!(cluster.get(1, "/readyz").0, 200);
     for id in [1, 4] {
         let (status, body) = cluster.get(id, "/safe-to-stop");

@@ -184,11 +184,11 @@ fn the_examples_of_the_readme_show_a_loss_and_a_difference() {
     assert_eq!(lost.split_whitespace().collect::<Vec<_>>(), ["lost", "1", "0", "-1"]);
 }
 
-/// Goal: the experiment of docs/research.md has the result that the page states.
+/// Goal: the experiment of docs/simulate/research.md has the result that the page states.
 #[test]
 fn the_experiment_of_the_research_page_loses_records_with_one_setting_only() {
-    let scenario = excerpt("docs/research.md", "cat > power.scenario <<'END'\n", "END\n");
-    let step = excerpt("docs/research.md", "$run --but ", " ");
+    let scenario = excerpt("docs/simulate/research.md", "cat > power.scenario <<'END'\n", "END\n");
+    let step = excerpt("docs/simulate/research.md", "$run --but ", " ");
     let directory = TempDir::new().expect("a directory");
     fs::write(directory.path().join("1.scenario"), &scenario).expect("it can be written");
     fs::write(directory.path().join("2.scenario"), scenario.replace("replicas=1", "replicas=2"))

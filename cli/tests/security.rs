@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use process::{run, stderr};
 
-const PAGE: &str = include_str!("../../docs/security.md");
+const PAGE: &str = include_str!("../../docs/operate/security.md");
 
 /// The commands of a text, block by block, with ports of this process.
 fn blocks(text: &str) -> Vec<String> {

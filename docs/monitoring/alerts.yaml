@@ -1,4 +1,4 @@
-# Alert rules for Klamm. Each says what to do; docs/monitoring.md says more. `promtool check rules alerts.yaml`
+# Alert rules for Klamm. Each says what to do; docs/operate/monitoring.md says more. `promtool check rules alerts.yaml`
 groups:
   - name: klamm-records
     rules:

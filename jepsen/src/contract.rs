@@ -1,6 +1,6 @@
 //! What a cluster had promised: which lost records are violations, and which may be lost.
 //!
-//! The table is that of `docs/contract.md`. An excuse needs a fault that has happened, and covers what was acknowledged
+//! The table is that of `docs/use/contract.md`. An excuse needs a fault that has happened, and covers what was acknowledged
 //! before it was over.
 
 use crate::history::{Atom, Function, Kind, Op};

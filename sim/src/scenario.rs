@@ -2,7 +2,7 @@
 //!
 //! A file says what there is, what happens, and what must come of it. What happens is told step by step: clients send,
 //! read and commit, machines fail, links are cut, single packets are held, when a time has passed or when something can
-//! be seen. Then everything is healed and audited as in any other run. The language is described in `docs/scenarios.md`.
+//! be seen. Then everything is healed and audited as in any other run. The language is described in `docs/simulate/scenarios.md`.
 
 mod actor;
 mod by_hand;

@@ -23,7 +23,7 @@ use crate::render::{counted, print_line};
 #[command(after_help = "\
 A model is a tiny cluster of real nodes, and all that can happen to it: every order in which
 messages arrive, nodes wait in vain, connections break and machines lose their power is tried.
-docs/verification.md says what the models see, and what they cannot see.
+docs/simulate/verification.md says what the models see, and what they cannot see.
 
   klamm check                                    the models, with a sentence each
   klamm check quorum

@@ -149,7 +149,7 @@ fn open(path: &Path) -> Result<(Box<dyn Read>, Option<u64>), Failure> {
 fn unreadable(what: String, error: ReadError) -> Failure {
     let next = match error {
         ReadError::Io(_) => "check the file",
-        ReadError::Malformed { .. } => "docs/jepsen.md describes the format",
+        ReadError::Malformed { .. } => "docs/simulate/jepsen.md describes the format",
     };
     Failure::new(Exit::Usage, what, error).next(next)
 }

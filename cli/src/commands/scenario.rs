@@ -34,7 +34,7 @@ const STATES_MAX: usize = 12;
 #[command(after_help = "\
 A scenario is a text file: a cluster, its clients, what happens step by step, and what must come
 of it. Those that come with klamm are lessons (how a distributed log behaves) and bugs (a
-historic mistake, put back with --flaw, must be noticed). The language: docs/scenarios.md.
+historic mistake, put back with --flaw, must be noticed). The language: docs/simulate/scenarios.md.
 
   klamm scenario list
   klamm scenario show acks-one
@@ -194,7 +194,7 @@ fn load(name: &str) -> Result<Scenario, Failure> {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let area = path.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
     parse(&stem, &area, &text).map_err(|error| {
-        Failure::new(Exit::Usage, what(), format!("{name}:{error}")).next("see docs/scenarios.md")
+        Failure::new(Exit::Usage, what(), format!("{name}:{error}")).next("see docs/simulate/scenarios.md")
     })
 }
 

@@ -1,4 +1,4 @@
-"""The section "Beside Apache Kafka" of docs/performance.md: its tables and pictures, from the figures of every round."""
+"""The section "Beside Apache Kafka" of docs/operate/performance.md: its tables and pictures, from the figures of every round."""
 
 import itertools
 import json
@@ -9,7 +9,7 @@ from comparison import tables
 from harness import install
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-DOCUMENT = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(HERE))), "docs", "performance.md")
+DOCUMENT = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(HERE))), "docs", "operate", "performance.md")
 PICTURES = os.path.join(os.path.dirname(DOCUMENT), "performance")
 MATPLOTLIB = "matplotlib==3.11.2"
 

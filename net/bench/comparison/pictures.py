@@ -1,4 +1,4 @@
-"""Draws the pictures of docs/performance.md: `python pictures.py DIRECTORY`, with what they show as JSON in the standard input.
+"""Draws the pictures of docs/operate/performance.md: `python pictures.py DIRECTORY`, with what they show as JSON in the standard input.
 
 Runs by itself, with an interpreter that has matplotlib. Prints the paths of the files. The same figures give the same files.
 """

@@ -1,4 +1,4 @@
-/** The differences from Kafka that docs/tls.md lists. Any other difference fails the suite. */
+/** The differences from Kafka that docs/operate/tls.md lists. Any other difference fails the suite. */
 enum Documented {
     SHA_1("signed with SHA-1", "SHA-1"),
     SHA_224("signed with SHA-224, which Java accepts with TLS 1.2 only", "SHA-224"),

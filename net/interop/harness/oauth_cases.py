@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 
 from harness.tokens import encoded
 
-#: What Kafka accepts and Klamm rejects. docs/oauth.md has the same list.
+#: What Kafka accepts and Klamm rejects. docs/operate/oauth.md has the same list.
 DIFFERENCES = {
     "json": "text that is not valid JSON or not UTF-8",
     "depth": "JSON nested more than 1000 levels deep",

@@ -20,7 +20,7 @@ from check import Skip, check, equal, main, true
 CASES = int(os.environ.get("KLAMM_INTEROP_JAAS_CASES", "400"))
 CLASS_PATH = f"{os.environ['KLAMM_INTEROP_JAAS_CLASSES']}:{os.environ['KLAMM_INTEROP_KAFKA_JARS']}/*"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", CLASS_PATH]
-#: Where Klamm refuses to start and Kafka starts, by Klamm's message. docs/security.md lists the same.
+#: Where Klamm refuses to start and Kafka starts, by Klamm's message. docs/operate/security.md lists the same.
 STRICTER = {
     "byte order mark": "byte order mark",
     "listener section in another letter case": "Kafka ignores the section",

@@ -3,7 +3,7 @@
 import os
 import textwrap
 
-DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "docs")
+DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "docs", "operate")
 PAGES = ("runbook", "backup", "operations")
 #: Blocks in these languages are not commands.
 NOT_COMMANDS = ("text", "properties", "json", "yaml")
@@ -46,7 +46,7 @@ class Pages:
         """Fails if a block was neither executed nor exempted, or if an exemption is no longer needed."""
         left = {key: text for key, text in self.blocks.items() if key not in self.executed}
         missing = [key for key, text in left.items() if not any(command in text for command in EXEMPT)]
-        assert not missing, "not executed: " + "; ".join(f"docs/{page}.md, {heading}, block {n + 1}" for page, heading, n in missing)
+        assert not missing, "not executed: " + "; ".join(f"docs/operate/{page}.md, {heading}, block {n + 1}" for page, heading, n in missing)
         unused = [command for command in EXEMPT if not any(command in text for text in left.values())]
         assert not unused, f"exemptions without a block: {unused}"
         return f"{len(self.executed)} blocks executed, {len(left)} exempt"

@@ -1,4 +1,4 @@
-//! Validation of certificate chains, by the rules of Java's PKIX trust manager. `docs/tls.md` lists where Klamm is stricter.
+//! Validation of certificate chains, by the rules of Java's PKIX trust manager. `docs/operate/tls.md` lists where Klamm is stricter.
 //!
 //! Source: `PKIXValidator` and `EndEntityChecker` in `sun.security.validator`, and the checkers in
 //! `sun.security.provider.certpath`, of the JDK; RFC 5280, 6.1.

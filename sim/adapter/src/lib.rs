@@ -2,7 +2,7 @@
 //!
 //! The simulator of `klamm-sim` runs the node and replaces everything around it. Here it is the other way round: what is
 //! looked at is framing, partial reads, resets, reconnects, back-pressure, and the hand-over between the threads, while the
-//! node is only there to have something to say. See `docs/adapter.md`.
+//! node is only there to have something to say. See `docs/internals/adapter.md`.
 
 mod clients;
 pub mod disk;

@@ -1,7 +1,7 @@
 //! Exercises: a world, questions that are answered before it can be seen, and tasks that are done in it by hand.
 //!
 //! A folder holds one: `exercise` says what is asked, scenarios say what is played, `en.md` has the words. No answer stands in them: the
-//! run itself gives the answers, and what was done by hand is played again. `docs/labs.md` describes the files.
+//! run itself gives the answers, and what was done by hand is played again. `docs/teach/labs.md` describes the files.
 //!
 //! ```text
 //!  exercise + *.scenario + en.md ──read──▶ Exercise ──key──▶ Key: what is right, by playing the worlds

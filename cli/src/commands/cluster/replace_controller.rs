@@ -101,7 +101,7 @@ impl ReplaceController {
         loop {
             let Some(Nodes { liveness, .. }) = Nodes::watch(admin, false)? else {
                 return Err(Failure::new(Exit::Unreachable, self.what(), "no active controller responded")
-                    .next("see \"The quorum is lost\" in docs/runbook.md"));
+                    .next("see \"The quorum is lost\" in docs/operate/runbook.md"));
             };
             if voter(liveness.quorum(), id).is_none() && self.listener.is_empty() {
                 let next = "to resume an interrupted run, pass --listener NAME://HOST:PORT; \

@@ -65,7 +65,7 @@ pub(super) fn run(context: &Context, options: &ClusterOptions) -> Outcome {
             "the cluster's metadata cannot change",
             controllers.summary(),
         )
-        .next("start the missing controllers, or see \"The quorum is lost\" in docs/runbook.md"));
+        .next("start the missing controllers, or see \"The quorum is lost\" in docs/operate/runbook.md"));
     }
     failure.map_or(Ok(()), Err)
 }

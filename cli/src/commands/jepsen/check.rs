@@ -28,7 +28,7 @@ A history is a stream of events, in Jepsen's EDN or as JSON, one map per event:
 What the cluster had promised decides which lost records are violations. Without options, nothing
 that was acknowledged may be lost. The faults that have happened can be given here or stand in the
 history, as operations power-loss, unclean-election, failover and disks-lost: those excuse what was
-acknowledged before them, the options excuse everything. docs/jepsen.md has the format, every
+acknowledged before them, the options excuse everything. docs/simulate/jepsen.md has the format, every
 anomaly with an example, and the contract.";
 
 #[derive(Debug, Args)]

@@ -86,7 +86,7 @@ fn about() -> String {
     }
     text.push_str(
         "\nThe messages are those of Maelstrom's workloads. A program may ask the nodes lin-kv, seq-kv,\n\
-         lww-kv and lin-tso, and clock, which wakes it in simulated time: docs/labs.md.",
+         lww-kv and lin-tso, and clock, which wakes it in simulated time: docs/teach/labs.md.",
     );
     text
 }

@@ -16,7 +16,7 @@ pub(super) const ADMINISTRATION: &[&str] = &[
 ];
 
 impl Names<'_> {
-    /// A step of an administrator. The table in `docs/scenarios.md` has them all.
+    /// A step of an administrator. The table in `docs/simulate/scenarios.md` has them all.
     pub(super) fn administration(&self, reader: &mut Reader<'_>, verb: &str, waits: bool) -> Read<Action> {
         let verb = match verb {
             "alter" => self.alteration(reader)?,
