@@ -6,6 +6,8 @@
 FROM docker.io/library/rust:1.95-slim-bookworm AS build
 COPY . /klamm
 WORKDIR /klamm
+# For `klamm --version`: docker build --build-arg KLAMM_COMMIT=$(git rev-parse --short=12 HEAD)
+ARG KLAMM_COMMIT
 RUN cargo build --release --locked -p klamm \
     && strip target/release/klamm \
     && image/root target/release/klamm /image

@@ -100,7 +100,8 @@ impl Page {
             }
             let parsed = klamm_sim::scenario::parse("own", "lab", &text);
             parsed.map_err(|error| {
-                Failure::new(Exit::Usage, what(), format!("{name}:{error}")).next("see docs/simulate/scenarios.md")
+                Failure::new(Exit::Usage, what(), format!("{name}:{error}"))
+                    .next("see docs/simulate/scenarios.md")
             })?;
             Plot::new(Subject::Text(text), self.seed)
         } else {
