@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use klamm_core::security::jaas::{
-    self, ControlFlag, KERBEROS, LoginModule, OAUTHBEARER, PLAIN, SCRAM, Sections,
+    self, ControlFlag, KERBEROS, LoginModule, OAUTHBEARER, PLAIN, SCRAM, Sections, shown_class,
 };
 use klamm_core::security::sasl::Mechanism;
 use klamm_net::java::Options;
@@ -175,7 +175,7 @@ fn combine(
 pub fn check_class(class: &str, options: &Options) -> Result<(), String> {
     let known = [PLAIN, SCRAM, OAUTHBEARER, KERBEROS];
     if !known.contains(&class) {
-        let class = klamm_core::security::jaas::shown_class(class);
+        let class = shown_class(class);
         return Err(format!("Klamm cannot load the Java class {class}; it implements {}", known.join(", ")));
     }
     let lists =

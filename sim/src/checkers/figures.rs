@@ -55,7 +55,7 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
             |id: &&TopicIdPartition| image.partition(**id).is_none_or(|state| state.leader.is_some());
         if let Some(partition) = leaderless.iter().find(is_led) {
             return fail(
-                &format!("{}", plain(&partition)),
+                &plain(&partition).to_string(),
                 format!("node {id} reports no leader, but there is one"),
             );
         }

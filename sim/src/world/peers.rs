@@ -154,7 +154,7 @@ impl World {
             match panics::catch(|| encode_peer_request(&request)) {
                 Ok(segments) => Packet::RequestFrame(segments.to_bytes().slice(4..)),
                 Err(message) => {
-                    let object = format!("{}", plain(&request.header));
+                    let object = plain(&request.header).to_string();
                     return self.ledger.violate(Check::Crash, self.now(), object, message);
                 }
             }
@@ -200,7 +200,7 @@ impl World {
                 };
                 match parse_answer(bytes, &header) {
                     Ok(response) => self.answer_peer(place, index, header.correlation_id, response),
-                    Err(error) => self.reject_answer(place, format!("{}", plain(&error))),
+                    Err(error) => self.reject_answer(place, plain(&error).to_string()),
                 }
             }
             Packet::Open | Packet::Request(_) | Packet::RequestFrame(_) => {
