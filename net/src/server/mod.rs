@@ -9,6 +9,7 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use klamm_core::config::{Config, ConfigError, Endpoint, SaslConfig, TlsSettings};
@@ -285,11 +286,11 @@ impl Server {
     /// See [`StartError`].
     pub async fn bind<P: Platform>(platform: P, mut config: ServerConfig) -> Result<Bound<P>, StartError> {
         bind::check(&platform, &mut config)?;
-        let oauth = tokens::preflight(&platform, &config.node.sasl).await;
+        let oauth = boxed(tokens::preflight(&platform, &config.node.sasl)).await;
         let oauth = (config.node.sasl.clone(), oauth.map_err(|error| StartError::Config(error.to_string()))?);
         let locks = bind::lock_directories(&platform, &config.log_dirs)?;
         let (listeners, addresses) = bind::listen(&platform, &mut config).await?;
-        let http = web::Listeners::bind(&platform, &config.node).await?;
+        let http = boxed(web::Listeners::bind(&platform, &config.node)).await?;
         Ok(Bound {
             platform,
             config,
@@ -414,4 +415,9 @@ impl StateMachine for klamm_core::node::Node {
     fn node(&self) -> Option<&klamm_core::node::Node> {
         Some(self)
     }
+}
+
+/// Erases the type of a future. Without this, the compiler cannot prove that callers of [`Server::bind`] are `Send`.
+fn boxed<'a, T>(future: impl Future<Output = T> + Send + 'a) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
+    Box::pin(future)
 }
