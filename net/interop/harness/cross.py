@@ -128,10 +128,14 @@ def partitioners(found, broker, log, table):
         attempt(table, label, "partitioner-agrees", agree)
 
 
+#: The suites that are client libraries.
+CLIENTS = ("kafka-python 2", "kafka-python 3", "confluent-kafka", "kcat", "java", "franz-go", "kafkajs")
+
+
 def run(found, make_broker, options, work, table):
     """Runs the checks over all clients that are installed."""
     from harness import rolling  # pylint: disable=import-outside-toplevel,cyclic-import
-    clients = {label: program for label, program in found.items() if label not in ("protocol", "prometheus") and not label.startswith(("kafka ", "chromium"))}
+    clients = {label: program for label, program in found.items() if label in CLIENTS}
     broker, log = make_broker(), os.path.join(work, "cross.log")
     try:
         broker.start()
