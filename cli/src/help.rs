@@ -20,7 +20,6 @@ const EXAMPLES: &[(&str, &[&str])] = &[
             "klamm serve                              a broker on 127.0.0.1:9092",
             "echo hello | klamm produce greetings     write a record",
             "klamm consume greetings --from-beginning read it",
-            "klamm sim                                simulated brokers under every fault",
         ],
     ),
     (
@@ -278,6 +277,8 @@ pub fn shorten(command: Command) -> Command {
         line.push(' ');
         line.push_str(name);
     }
+    lines.push("For installation: completion (a script for a shell), manual (manual pages)".to_owned());
+    kafkas.extend(["completion", "manual"].map(String::from));
     let rest = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let command = command.after_help(format!("{}\n\n{rest}", lines.join("\n")));
     kafkas.into_iter().fold(command, |command, name| command.mut_subcommand(name, |below| below.hide(true)))

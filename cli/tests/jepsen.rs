@@ -54,13 +54,11 @@ fn exit_codes_tell_valid_invalid_and_unreadable() {
 
 #[test]
 fn a_history_without_records_is_not_called_valid() {
-    let register =
-        "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write, :value 1}\n";
-    for history in ["", register] {
-        let output = on(history, &["check"]);
-        assert_eq!(output.status.code(), Some(2), "{}", stdout(&output));
-        assert!(stderr(&output).contains("nothing to check"), "{}", stderr(&output));
-    }
+    let list_append = "{:process 0, :type :ok, :f :txn, :value [[:append 1 1]]}\n";
+    let output = on(list_append, &["check"]);
+    assert_eq!(output.status.code(), Some(2), "{}", stdout(&output));
+    assert!(stderr(&output).contains("nothing to check"), "{}", stderr(&output));
+    assert!(stdout(&on("", &["check"])).starts_with("invalid: empty-history"));
 }
 
 /// Goal: a person can read what was lost, who says so, and the events themselves.

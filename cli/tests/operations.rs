@@ -80,7 +80,7 @@ fn brokers_are_added_and_removed() {
     // An interrupted run leaves its reassignments throttled, and the next run finishes them.
     let mut slow = cluster.spawn("cluster decommission 4 --throttle 1000");
     until("the reassignment starts", || cluster.expect(0, "cluster reassign --list").contains("single-0"));
-    slow.signal(Signal::INT);
+    slow.signal(Signal::TERM);
     assert!(!slow.0.wait().expect("it ends").success());
     has(&throttles(&cluster, "topics --entity-name single"), "leader.replication.throttled.replicas=0:4");
     let drained = cluster.json("cluster decommission 4 --throttle 50000000");

@@ -4,16 +4,24 @@ mod broker;
 mod process;
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use broker::Broker;
-use process::{klamm, run, stderr};
+use process::{run, stderr};
 
 const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
+
+/// The command with the default action for SIGHUP, which a test under `nohup` would otherwise pass on as ignored.
+fn klamm(arguments: &[&str]) -> Command {
+    let mut command = Command::new("env");
+    command.args(["--default-signal=HUP", env!("CARGO_BIN_EXE_klamm")]).args(arguments);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
 
 /// Sends the signal after the command has printed `lines` lines, and returns its exit code.
 fn stop_after(mut child: Child, lines: usize, signal: Signal) -> Option<i32> {

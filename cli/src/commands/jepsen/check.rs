@@ -16,7 +16,7 @@ use crate::commands::sim::{make_report_directory, save, say_page};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::pages::history::{Gathered, page};
-use crate::render::{counted, print_line, print_text, progress_bar};
+use crate::render::{print_line, print_text, progress_bar};
 
 const CHECK_HELP: &str = "\
 A history is a stream of events, in Jepsen's EDN or as JSON, one map per event:
@@ -141,8 +141,7 @@ impl Judging {
         });
         if verdict.is_valid() && verdict.counts.sent == 0 && verdict.counts.polled == 0 {
             let what = format!("there is nothing to check in {}", file.display());
-            let why =
-                format!("its {} include no sent or polled record", counted(verdict.counts.events, "event"));
+            let why = "no operation sent or polled a record";
             return Err(Failure::new(Exit::Usage, what, why).next("use a history of Jepsen's Kafka workload"));
         }
         if let Some(directory) = directory {
