@@ -18,6 +18,9 @@ use crate::tokens::as_io_error;
 const PAUSE_MS: i64 = 1000;
 /// The time until the next request after one has failed. Kafka: `ExpiringCredentialRefreshingLogin`.
 const AFTER_FAILURE_MS: i64 = 10_000;
+/// A token is refreshed at least this long before it expires. A session ends with its token, and brokers reject a
+/// re-authentication within a second of the previous one.
+const LIFETIME_LEFT_MIN_MS: i64 = 2_000;
 
 /// Tokens from one source. Each is fetched once, for all connections.
 #[derive(Debug)]
@@ -152,6 +155,9 @@ impl Shared {
                 refresh_at_ms: self
                     .options
                     .refresh_at_ms(&token, now_ms, retrieve::random()[0])
+                    .min(
+                        end_of(&token).map_or(i64::MAX, |end_ms| end_ms.saturating_sub(LIFETIME_LEFT_MIN_MS)),
+                    )
                     .max(now_ms + PAUSE_MS),
                 ends_at_ms: end_of(&token),
                 token: self.options.with_extensions(&token),
