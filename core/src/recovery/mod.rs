@@ -1,6 +1,6 @@
 //! The decisions of offline recovery: `klamm backup` and `klamm storage recover-quorum`.
 //!
-//! The caller reads the directories of stopped nodes into [`NodeState`]s. [`assess`] says what they hold of the cluster, and
+//! The caller reads the directories of stopped nodes into [`NodeState`]s. [`assess()`] says what they hold of the cluster, and
 //! [`Plan`] turns that into a new metadata log. Both depend on their arguments only, so every machine that has the same node states
 //! writes the same log. The reasons are in `docs/decisions/0015-recovery-writes-a-new-snapshot.md`.
 

@@ -46,7 +46,7 @@ impl<'a> Plan<'a> {
     /// Decides the recovery of these nodes. Their order does not matter.
     ///
     /// # Errors
-    /// As [`assess`], or the nodes cannot form a quorum.
+    /// As [`assess()`], or the nodes cannot form a quorum.
     pub fn new(sources: Sources<'a>) -> Result<Self, RecoveryError> {
         let assessment = assess(sources)?;
         let nodes = by_id(sources.nodes)?;
