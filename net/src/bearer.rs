@@ -88,17 +88,18 @@ impl Bearer {
     pub(crate) async fn obtain<P: Platform>(&self, platform: &P) -> Result<Secret, ConfigError> {
         let (now, held) = (platform.now(), self.0.state().token.clone());
         let due = held.filter(|held| held.refresh_at_ms <= now.wall_ms);
-        let Some((left_ms, old)) = due.and_then(|held| Some((held.left_ms(now.wall_ms)?, held))) else {
+        let spare = due.and_then(|held| Some((held.left_ms(now.wall_ms)? - LIFETIME_LEFT_MIN_MS, held)));
+        let Some((spare_ms, old)) = spare.filter(|(spare_ms, _)| *spare_ms > 0) else {
             return self.0.refreshed(platform).await.map(|held| held.token);
         };
-        // The old token is still valid, so a slow issuer must not delay authentication.
+        // The old token is valid for long enough, so a slow issuer must not delay authentication.
         let (shared, background, (sender, newer)) =
             (Arc::clone(&self.0), platform.clone(), oneshot::channel());
         platform.spawn(async move { drop(sender.send(shared.refreshed(&background).await)) });
         tokio::select! {
             biased;
             Ok(newer) = newer => newer.map(|held| held.token),
-            () = platform.sleep_until(now.monotonic.after_ms(PAUSE_MS.min(left_ms / 2))) => Ok(old.token),
+            () = platform.sleep_until(now.monotonic.after_ms(PAUSE_MS.min(spare_ms))) => Ok(old.token),
         }
     }
 
