@@ -16,6 +16,7 @@ use crate::faults::TABLE;
 use crate::hash::Digest;
 use crate::ledger::RecordCounts;
 use crate::run::{Options, Outcome, run};
+use crate::waivers::WaiverCounts;
 
 use rows::Row;
 
@@ -92,6 +93,8 @@ pub struct Summary {
     pub records: (u64, u64),
     /// Sent, acknowledged and lost records of all runs.
     pub counts: RecordCounts,
+    /// Violations that waivers have dismissed in all runs.
+    pub waivers: WaiverCounts,
     /// The commits that wrote the files from which runs were read. Empty if all runs were done by this program.
     pub commits: BTreeSet<String>,
     /// Seeds that broke a promise.
@@ -120,6 +123,7 @@ impl Summary {
         self.records.0 += outcome.records.0;
         self.records.1 += outcome.records.1;
         self.counts.merge(outcome.counts);
+        self.waivers.merge(&outcome.waivers);
         self.coverage.merge(&outcome.coverage);
         self.failovers.merge(&outcome.failovers);
         self.strikes.resize(TABLE.len(), 0);

@@ -147,6 +147,10 @@ impl Report<'_> {
             );
             text.push_str(&self.failovers());
         }
+        text.push_str("\nwaivers (violations dismissed)\n");
+        for (name, count) in self.summary.waivers.with_unused().iter() {
+            let _ = writeln!(text, "  {name:<32} {count:>9}");
+        }
         text.push_str("\nreached (times)\n");
         for point in Point::ALL {
             let _ = writeln!(text, "  {:<32} {:>9}", point.slug(), self.summary.coverage.count(*point));
@@ -202,6 +206,7 @@ impl Report<'_> {
         let _ = write!(json, ",\"faults\":{{{}}}", strikes.collect::<Vec<_>>().join(","));
         let _ = write!(json, ",\"pairs\":{}", pairs::json(summary));
         let _ = write!(json, ",\"failovers\":{}", failovers::json(&summary.failovers));
+        let _ = write!(json, ",\"waivers\":{}", summary.waivers.with_unused().json());
         let points =
             Point::ALL.iter().map(|point| format!("\"{}\":{}", point.slug(), summary.coverage.count(*point)));
         let _ = write!(json, ",\"coverage\":{{{}}}}}", points.collect::<Vec<_>>().join(","));
@@ -287,5 +292,6 @@ mod tests {
         let line = "klamm sim run --seed 7 --flaw no-dedupe-on-retry";
         assert!(report.text().contains(line) && report.json().contains(line));
         assert!(report.json().contains("\\\"twice\\\""));
+        assert!(report.text().contains("damaged-log") && report.json().contains("\"damaged-log\":0"));
     }
 }

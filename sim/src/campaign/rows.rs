@@ -20,6 +20,7 @@ use crate::ledger::{Excuse, RecordCounts, Tally};
 use crate::report::quoted;
 use crate::run::{Options, Outcome};
 use crate::swarm::Size;
+use crate::waivers::WaiverCounts;
 
 /// What a campaign keeps of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +37,8 @@ pub struct Row {
     pub records: (u64, u64),
     /// Sent, acknowledged and lost records.
     pub counts: RecordCounts,
+    /// Violations that waivers have dismissed.
+    pub waivers: WaiverCounts,
     /// The first broken promise.
     pub failure: Option<Violation>,
     /// How often each fault struck, by its place in the table; none that did not.
@@ -62,6 +65,7 @@ impl Row {
             simulated: outcome.simulated,
             records: outcome.records,
             counts: outcome.counts,
+            waivers: outcome.waivers.clone(),
             failure: outcome.failure.clone(),
             strikes: strikes.into_iter().collect(),
             points: hit.map(|(point, count)| (point, u32::try_from(count).unwrap_or(u32::MAX))).collect(),
@@ -92,6 +96,7 @@ impl Row {
             decisions: strikes.map(decision).collect(),
             records: self.records,
             counts: self.counts,
+            waivers: self.waivers.clone(),
             start_up: (Time::default(), 0),
             excused: Tally::default(),
             failovers: self.failovers.clone(),
@@ -108,7 +113,7 @@ impl Row {
             "{{\"seed\":{seed},\"digest\":\"{digest}\",\"events\":{events},\"simulated_ns\":{},\"acknowledged\":{},\"sent\":{}",
             simulated.0, records.0, records.1
         );
-        let _ = write!(line, ",\"records\":{}", self.counts.json());
+        let _ = write!(line, ",\"records\":{},\"waivers\":{}", self.counts.json(), self.waivers.json());
         if let Some(Violation { check, object, sentence, time }) = &self.failure {
             let (object, sentence) = (quoted(object), quoted(sentence));
             let _ = write!(
@@ -169,6 +174,7 @@ impl Row {
             simulated: Time(number("simulated_ns")?),
             records,
             counts,
+            waivers: WaiverCounts::from_json(&value["waivers"])?,
             failure: match &value["failure"] {
                 Value::Null => None,
                 failure => Some(violation(failure)?),
@@ -290,7 +296,10 @@ impl Merged {
             let row = Row::read(&value).ok_or_else(|| wrong("it is no run that this version knows"))?;
             match self.summary.rows.get(&row.seed) {
                 // A row of an earlier version has less exact counts.
-                Some(known) if *known != (Row { counts: known.counts, ..row.clone() }) => {
+                Some(known)
+                    if *known
+                        != (Row { counts: known.counts, waivers: known.waivers.clone(), ..row.clone() }) =>
+                {
                     return Err(wrong(&format!(
                         "seed {} ends with {} here and with {} elsewhere",
                         row.seed, row.digest, known.digest

@@ -40,6 +40,18 @@ impl Losses {
         self.all.iter().map(|(_, loss)| loss)
     }
 
+    /// Whether a log stores the offsets and members of a group.
+    pub(crate) fn stores_group(&self, log: &TopicPartition, group: &str) -> bool {
+        &*log.topic == OFFSETS_TOPIC
+            && shard_of(group, self.shards.0).is_none_or(|shard| shard == log.partition)
+    }
+
+    /// Whether a log stores the state of a transactional id.
+    pub(crate) fn stores_transactions(&self, log: &TopicPartition, id: &str) -> bool {
+        &*log.topic == TRANSACTION_TOPIC
+            && shard_of(id, self.shards.1).is_none_or(|shard| shard == log.partition)
+    }
+
     /// The last moment at which something was lost in a partition of a topic, or in any if it is not known which; 0 if nothing was.
     fn last(&self, topic: &str, partition: Option<i32>) -> u32 {
         let is_meant = |log: &TopicPartition| {

@@ -32,6 +32,7 @@ use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 use crate::network::{NodeId, Stamp};
 use crate::replicas::{Terms, Timeline};
+use crate::waivers::{DAMAGED_METADATA, Grants, Scope};
 
 pub use counts::{LostRecords, RecordCounts};
 pub use excuse::{Excuse, Tally};
@@ -278,6 +279,8 @@ pub struct Ledger {
     pub(crate) journal: Option<Vec<Told>>,
     /// Who is in sync, as clients were told last, with the leader epoch of that answer.
     pub in_sync: BTreeMap<TopicPartition, (LeaderEpoch, Vec<BrokerId>)>,
+    /// Waivers that causes have granted.
+    pub(crate) grants: Grants,
     /// Promises broken, in the order they were noticed.
     pub violations: Vec<Violation>,
 }
@@ -516,6 +519,7 @@ impl Ledger {
     /// Something has happened to the only copy that one node cannot make good.
     pub fn damage(&mut self) {
         self.damaged = true;
+        self.grant(&DAMAGED_METADATA, Scope::metadata(), self.expiry.now..);
         self.coverage.hit(Point::Damage);
         for facts in &mut self.partitions {
             facts.acknowledged.clear();

@@ -17,6 +17,7 @@ use crate::near::{Goal, Near};
 use crate::session::Tape;
 use crate::swarm::{Cuts, Plan, SWARM, Size};
 use crate::trace::{Detail, Trace};
+use crate::waivers::WaiverCounts;
 use crate::world::World;
 
 /// How a run is done.
@@ -106,6 +107,8 @@ pub struct Outcome {
     pub excused_before: Tally,
     /// Sent, acknowledged and lost records.
     pub counts: RecordCounts,
+    /// Violations that waivers have dismissed.
+    pub waivers: WaiverCounts,
     /// When the cluster had started, and after how many events; zero if the run ended before that.
     pub start_up: (Time, u64),
     /// When it came near to what was wanted.
@@ -232,6 +235,7 @@ pub(crate) fn conclude(mut world: World, seed: u64, failure: Option<Violation>) 
         failure,
         records,
         counts: world.ledger.counts(records),
+        waivers: world.ledger.waived(),
         start_up: world.start_up.unwrap_or_default(),
         excused: world.ledger.tally,
         excused_before: world.ledger.tally_before.unwrap_or(world.ledger.tally),
