@@ -40,4 +40,5 @@ pub mod shrink;
 pub mod swarm;
 pub mod trace;
 pub mod travel;
+pub mod waivers;
 pub mod world;

@@ -135,6 +135,7 @@ mod tests {
             failovers: crate::failover::Failovers::default(),
             excused_before: crate::ledger::Tally::default(),
             counts: crate::ledger::RecordCounts::default(),
+            waivers: crate::waivers::WaiverCounts::default(),
             start_up: (Time(0), 0),
             near: Vec::new(),
             trace: None,
