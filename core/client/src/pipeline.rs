@@ -46,12 +46,19 @@ impl PipelineConfig {
     /// A sentence that names the setting that is wrong.
     pub fn check(&self) -> Result<(), &'static str> {
         let promises = [
-            (self.consumer.group.is_some(), "a pipeline needs a group.id"),
-            (self.consumer.isolation == Isolation::ReadCommitted, "a pipeline reads with read_committed"),
-            (!self.consumer.enable_auto_commit, "a pipeline commits offsets in its transactions only"),
-            (self.producer.transactional_id.is_some(), "a pipeline needs a transactional.id"),
-            (!self.topics.is_empty(), "a pipeline reads some topic"),
-            (self.records_max > 0, "max.poll.records must be above 0"),
+            (self.consumer.group.is_some(), "a pipeline requires group.id"),
+            (
+                self.consumer.isolation == Isolation::ReadCommitted,
+                "a pipeline requires isolation.level=read_committed",
+            ),
+            (
+                !self.consumer.enable_auto_commit,
+                "a pipeline commits offsets in its transactions, and requires \
+                 enable.auto.commit=false",
+            ),
+            (self.producer.transactional_id.is_some(), "a pipeline requires transactional.id"),
+            (!self.topics.is_empty(), "a pipeline requires at least one input topic"),
+            (self.records_max > 0, "max.poll.records must be greater than 0"),
         ];
         match promises.iter().find(|(kept, _)| !kept) {
             Some((_, sentence)) => Err(sentence),

@@ -31,16 +31,16 @@ pub enum DecodeErrorKind {
 impl DecodeErrorKind {
     fn text(self) -> &'static str {
         match self {
-            Self::Truncated => "ends too early",
-            Self::Length => "has a length that cannot be true",
+            Self::Truncated => "is truncated",
+            Self::Length => "has an invalid length",
             Self::Utf8 => "is not valid UTF-8",
             Self::Null => "is null, which this version does not allow",
             Self::Varint => "has a variable-length integer that is too long",
-            Self::TagOrder => "has tags that are not ascending",
-            Self::TagSize => "does not fill the size of its tag",
-            Self::Version => "has no such version",
-            Self::Unknown => "is of no known type",
-            Self::Trailing => "is followed by bytes that do not belong to it",
+            Self::TagOrder => "has tagged fields that are not in ascending order",
+            Self::TagSize => "is shorter than the size of its tagged field",
+            Self::Version => "has an unsupported version",
+            Self::Unknown => "has an unknown type",
+            Self::Trailing => "has trailing bytes",
         }
     }
 }
@@ -88,8 +88,8 @@ pub enum EncodeErrorKind {
 impl EncodeErrorKind {
     fn text(self) -> &'static str {
         match self {
-            Self::Version => "has no such version",
-            Self::Absent => "has a value that this version does not carry",
+            Self::Version => "has an unsupported version",
+            Self::Absent => "has a value that this version does not support",
             Self::Null => "is null, which this version does not allow",
             Self::TooLong => "is longer than the format allows",
         }

@@ -88,10 +88,12 @@ pub enum AdminError {
 impl core::fmt::Display for AdminError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         match self {
-            Self::TimedOut(ErrorCode::NONE) => write!(f, "no broker could be reached in time"),
-            Self::TimedOut(code) => write!(f, "not done in time (last error: {code})"),
-            Self::Unsupported(key) => write!(f, "the broker does not offer {} for this", key.name()),
-            Self::Refused(code) => write!(f, "the broker refused it: {code}"),
+            Self::TimedOut(ErrorCode::NONE) => write!(f, "timed out: no broker is reachable"),
+            Self::TimedOut(code) => write!(f, "timed out (last error: {code})"),
+            Self::Unsupported(key) => {
+                write!(f, "the broker does not support the required version of {}", key.name())
+            }
+            Self::Refused(code) => write!(f, "the broker rejected the request: {code}"),
             Self::Closed => write!(f, "the admin client is closed"),
         }
     }

@@ -161,13 +161,15 @@ pub enum ConsumerError {
 impl core::fmt::Display for ConsumerError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         match self {
-            Self::Group(code) => write!(f, "the group's coordinator refuses: {code}"),
+            Self::Group(code) => write!(f, "the group coordinator returned an error: {code}"),
             Self::Partition(name, code) => write!(f, "{name}: {code}"),
             Self::OffsetOutOfRange(name, offset) => write!(f, "{name}: offset {offset} is out of range"),
-            Self::NoOffset(name) => write!(f, "{name}: the group has no offset"),
+            Self::NoOffset(name) => write!(f, "{name}: the group has no committed offset"),
             Self::Damaged(name, offset, error) => write!(f, "{name} at offset {offset}: {error}"),
-            Self::Unsupported(key) => write!(f, "the broker does not offer {}", key.name()),
-            Self::PollTooLate => write!(f, "not polled for max.poll.interval.ms; left the group"),
+            Self::Unsupported(key) => write!(f, "the broker does not support {}", key.name()),
+            Self::PollTooLate => {
+                write!(f, "the consumer left the group because it did not poll within max.poll.interval.ms")
+            }
         }
     }
 }

@@ -94,18 +94,21 @@ impl ProducerConfig {
     /// A sentence that names the two settings that contradict each other.
     pub fn check(&self) -> Result<(), &'static str> {
         let promises = [
-            (!self.enable_idempotence || self.acks == Acks::All, "enable.idempotence needs acks=all"),
+            (!self.enable_idempotence || self.acks == Acks::All, "enable.idempotence requires acks=all"),
             (
                 !self.enable_idempotence || self.max_in_flight <= 5,
-                "enable.idempotence allows at most 5 max.in.flight.requests.per.connection",
+                "enable.idempotence requires max.in.flight.requests.per.connection of at most 5",
             ),
-            (!self.enable_idempotence || self.retries > 0, "enable.idempotence needs retries above 0"),
+            (
+                !self.enable_idempotence || self.retries > 0,
+                "enable.idempotence requires retries greater than 0",
+            ),
             (
                 self.enable_idempotence || self.transactional_id.is_none(),
-                "transactional.id needs enable.idempotence",
+                "transactional.id requires enable.idempotence",
             ),
-            (self.compression.is_built(), "compression.type is not built into this program"),
-            (self.max_in_flight > 0, "max.in.flight.requests.per.connection must be above 0"),
+            (self.compression.is_built(), "this build does not support the codec in compression.type"),
+            (self.max_in_flight > 0, "max.in.flight.requests.per.connection must be greater than 0"),
             (
                 self.delivery_timeout_ms >= self.linger_ms.saturating_add(self.cluster.request_timeout_ms),
                 "delivery.timeout.ms must be at least linger.ms + request.timeout.ms",

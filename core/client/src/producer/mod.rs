@@ -177,15 +177,17 @@ impl core::fmt::Display for SendError {
             Self::BufferFull => write!(f, "the producer's buffer is full"),
             Self::RecordTooLarge => write!(f, "the record is larger than max.request.size"),
             Self::NoSuchPartition => write!(f, "the topic has no such partition"),
-            Self::NoMetadata(ErrorCode::NONE) => write!(f, "no broker could be reached in time"),
-            Self::NoMetadata(code) => write!(f, "no metadata for the topic in time ({code})"),
-            Self::TimedOut(ErrorCode::NONE) => write!(f, "not acknowledged in time"),
-            Self::TimedOut(code) => write!(f, "not acknowledged in time (last error: {code})"),
-            Self::Refused(code) => write!(f, "the broker refused it: {code}"),
-            Self::Unsupported(key) => write!(f, "the broker does not offer {}", key.name()),
+            Self::NoMetadata(ErrorCode::NONE) => write!(f, "timed out: no broker is reachable"),
+            Self::NoMetadata(code) => write!(f, "timed out waiting for the topic's metadata ({code})"),
+            Self::TimedOut(ErrorCode::NONE) => write!(f, "timed out waiting for the acknowledgement"),
+            Self::TimedOut(code) => {
+                write!(f, "timed out waiting for the acknowledgement (last error: {code})")
+            }
+            Self::Refused(code) => write!(f, "the broker rejected the record: {code}"),
+            Self::Unsupported(key) => write!(f, "the broker does not support {}", key.name()),
             Self::Closed => write!(f, "the producer is closed"),
             Self::NoTransaction => write!(f, "no transaction is open"),
-            Self::TransactionFailed => write!(f, "its transaction has failed or was aborted"),
+            Self::TransactionFailed => write!(f, "the transaction failed or was aborted"),
         }
     }
 }

@@ -135,10 +135,10 @@ pub enum ShareError {
 impl core::fmt::Display for ShareError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         match self {
-            Self::Group(code) => write!(f, "the group's coordinator refuses: {code}"),
+            Self::Group(code) => write!(f, "the group coordinator returned an error: {code}"),
             Self::Partition(name, code) => write!(f, "{name}: {code}"),
             Self::Damaged(name, error) => write!(f, "{name}: {error}"),
-            Self::Unsupported(key) => write!(f, "the broker does not offer {}", key.name()),
+            Self::Unsupported(key) => write!(f, "the broker does not support {}", key.name()),
         }
     }
 }

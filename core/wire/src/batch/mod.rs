@@ -124,20 +124,22 @@ impl BatchError {
 impl fmt::Display for BatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Empty => f.write_str("no record batch"),
-            Self::Truncated => f.write_str("the record batch is cut off"),
-            Self::Length(length) => write!(f, "a record batch cannot have a length of {length}"),
-            Self::Magic(magic) => write!(f, "record format {magic} is not supported, only 2"),
+            Self::Empty => f.write_str("the record batch is missing"),
+            Self::Truncated => f.write_str("the record batch is truncated"),
+            Self::Length(length) => write!(f, "invalid record batch length {length}"),
+            Self::Magic(magic) => write!(f, "record format {magic} is not supported, only format 2"),
             Self::Crc { stored, computed } => {
-                write!(f, "the record batch is damaged: checksum {computed:08x}, expected {stored:08x}")
+                write!(f, "the record batch is corrupt: checksum {computed:08x}, expected {stored:08x}")
             }
             Self::Codec(id) => write!(f, "unknown compression codec {id}"),
-            Self::CodecNotBuilt(codec) => write!(f, "compression with {} is not built in", codec.name()),
-            Self::Compression(codec) => write!(f, "the {} stream is damaged", codec.name()),
+            Self::CodecNotBuilt(codec) => {
+                write!(f, "this build does not support {} compression", codec.name())
+            }
+            Self::Compression(codec) => write!(f, "the {} stream is corrupt", codec.name()),
             Self::TooLarge { limit } => write!(f, "the records exceed {limit} bytes when decompressed"),
             Self::Record { index } => write!(f, "record {index} of the batch is malformed"),
             Self::RecordCount { header, found } => {
-                write!(f, "the batch header says {header} records, but there are {found}")
+                write!(f, "the batch header declares {header} records, but the batch contains {found}")
             }
             Self::NotOneBatch => f.write_str("more than one record batch"),
             Self::Compressed(codec) => write!(f, "the records are compressed with {}", codec.name()),
