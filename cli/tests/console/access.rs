@@ -161,7 +161,8 @@ fn refused_logins_cannot_forge_or_flood_the_log() {
         log.lines().all(|line| line.len() < 1_000 && !line.starts_with("FORGED")) && !log.contains('\u{1b}'),
         "{log}"
     );
-    assert!(log.matches("a login was refused").count() < 80 && log.contains("suppressed"), "{log}");
+    let failures = log.matches("login failed").count() + log.matches("authentication failed").count();
+    assert!((1..80).contains(&failures) && log.contains("suppressed"), "{log}");
 }
 
 /// Goal: the first visit creates no user where it must not, and a console that cannot be used says why.

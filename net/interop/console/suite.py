@@ -87,14 +87,14 @@ def first_visit():
         browser.type("input[name=password]", PASSWORD)
         browser.type("input[name=again]", "something else")
         browser.click("form.entry button")
-        true("differ" in notice(browser), "two different passwords are told")
+        true("do not match" in notice(browser), "two different passwords are told")
         browser.type("input[name=password]", PASSWORD)
         browser.type("input[name=again]", PASSWORD)
         browser.click("form.entry button")
         until(lambda: browser.text("h1") == "Cluster", "the first page")
         browser.click(".menu form button")
         log_in(browser, "wrong password")
-        true("not let in" in notice(browser), "a wrong password is told")
+        true("Login failed" in notice(browser), "a wrong password is told")
         log_in(browser, PASSWORD)
         until(lambda: browser.text("h1") == "Cluster", "the first page")
     finally:
@@ -169,12 +169,12 @@ def offsets():
     SERVED.klamm("consume", "orders", "--group", "billing", "--from-beginning", "--count", "4")
     with window(SERVED) as browser:
         browser.go(SERVED.address + "/group?id=billing")
-        true("Records to read\n0" in browser.text(), "the group has read everything")
+        true("Consumer lag\n0" in browser.text(), "the group has read everything")
         browser.click("form[action='/group/move'] button")
         true("again" in browser.text("table"), "it is shown what would happen")
         browser.click("form[action='/group/moved'] button")
-        equal(notice(browser)[:23], "Moved group billing in ", "the notice")
-        until(lambda: "Records to read\n4" in browser.text(), "everything is to be read again")
+        equal(notice(browser)[:38], "Reset the offsets of group billing in ", "the notice")
+        until(lambda: "Consumer lag\n4" in browser.text(), "everything is to be read again")
 
 
 @check("broker-killed", limit=90)
@@ -182,11 +182,11 @@ def broker_killed():
     """Who looks at the first page sees that a broker is gone, without doing anything, and finds it on the time line."""
     with window(SERVED) as browser:
         SERVED.klamm("cluster", "kill", "3")
-        until(lambda: "1 broker is away" in browser.text(), "the page tells that a broker is away", 20)
+        until(lambda: "1 broker is fenced" in browser.text(), "the page tells that a broker is away", 20)
         browser.go(SERVED.address + "/timeline?about=broker 3")
-        true("Broker 3 is left out" in browser.text("table"), "the time line tells it")
+        true("Broker 3 was fenced" in browser.text("table"), "the time line tells it")
         SERVED.klamm("cluster", "start", "3")
-        until(lambda: "it was away for" in browser.text("table"), "the time line tells how long it was away", 30)
+        until(lambda: "unavailable for" in browser.text("table"), "the time line tells how long it was away", 30)
 
 
 @check("every-page", limit=120)
@@ -216,7 +216,7 @@ def strangers():
             return error.code, error.read().decode()
 
     true("orders" not in status("/topics")[1], "nobody sees topics without a login")
-    equal(status("/topicz"), (404, "there is no such page; the console begins at /\n"), "an address that is mistyped")
+    equal(status("/topicz"), (404, "page not found; the console's start page is /\n"), "an address that is mistyped")
     with window(SERVED) as browser:
         cookies = browser.window("GET", "/cookie")
         cookie = "; ".join(f"{it['name']}={it['value']}" for it in cookies)

@@ -24,12 +24,13 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let mut page = Page::plain("Access", "");
     match visit.admin.describe_acls(Filter::ANY)? {
         Err(error) if error.code == ErrorCode::SECURITY_DISABLED => page.paragraph(
-            "Everybody may do everything: this cluster has no access rules. They count once authorizer.class.name is set on every node.",
+            "Authorization is disabled: all users are allowed every operation. To use ACLs, set \
+             authorizer.class.name on every node.",
         ),
         known => {
-            page.section("May somebody do something?");
+            page.section("Check authorization");
             why(visit, &mut page);
-            page.section("Rules");
+            page.section("ACLs");
             match told(known) {
                 Ok(acls) => self::acls(visit, &mut page, &acls),
                 Err(failure) => page.paragraph(&failure.to_string()),
@@ -52,20 +53,20 @@ fn why(visit: &mut Visit<'_>, page: &mut Page) {
     let fields = visit.fields;
     let input = |label: &str, name: &str| forms::input(label, name, fields.text(name), forms::TEXT);
     page.raw(&format!(
-        "<form>{}{}{}{}<button>Ask</button></form>",
-        input("Who", "who"),
-        forms::choice("does", "does", &operations(), fields.text("does")),
-        input("with topic:NAME, group:ID, cluster", "with"),
-        input("from address", "where"),
+        "<form>{}{}{}{}<button>Check</button></form>",
+        input("Principal", "who"),
+        forms::choice("Operation", "does", &operations(), fields.text("does")),
+        input("Resource (topic:NAME, group:ID, cluster)", "with"),
+        input("Host", "where"),
     ));
     if !fields.is_set("who") {
         return;
     }
     match answer(visit) {
         Ok(Verdict { allowed, reason, next, .. }) => {
-            let (class, word) = if allowed { ("notice", "Yes") } else { ("notice bad", "No") };
+            let (class, word) = if allowed { ("notice", "Allowed") } else { ("notice bad", "Denied") };
             let next = next
-                .map_or_else(String::new, |next| format!(" To change that: <code>{}</code>", escaped(&next)));
+                .map_or_else(String::new, |next| format!(" To change this: <code>{}</code>", escaped(&next)));
             page.raw(&format!(
                 "<p class=\"{class}\" role=\"status\">{word}: {}.{next}</p>",
                 shown::name(&reason)
@@ -76,7 +77,7 @@ fn why(visit: &mut Visit<'_>, page: &mut Page) {
 }
 
 fn usage(why: String) -> Failure {
-    Failure::new(Exit::Usage, "this cannot be asked", why)
+    Failure::new(Exit::Usage, "invalid input", why)
 }
 
 fn answer(visit: &mut Visit<'_>) -> Result<Verdict, Failure> {
@@ -91,38 +92,39 @@ fn answer(visit: &mut Visit<'_>) -> Result<Verdict, Failure> {
 fn acls(visit: &Visit<'_>, page: &mut Page, acls: &[Acl]) {
     let wanted = visit.fields.text("q").to_lowercase();
     page.raw(&forms::search("Search", "q", &wanted, ""));
-    let mut found: Vec<&Acl> =
-        acls.iter().filter(|acl| acl.to_string().to_lowercase().contains(&wanted)).collect();
+    // A search matches the ACL as a sentence, or its cells in the table.
+    let text = |acl: &Acl| format!("{acl}\n{} {}:{}", acl.operation, acl.resource_type, acl.name);
+    let mut found: Vec<&Acl> = acls.iter().filter(|acl| text(acl).to_lowercase().contains(&wanted)).collect();
     found.sort_unstable();
     if found.is_empty() {
-        page.paragraph("There is no such rule.");
+        page.paragraph("No ACLs found.");
     }
     let rows = found.iter().take(SHOWN_MAX).map(|acl| {
         let remove =
             visit.form("/access/unrule", "/access").map(|form| rule_fields(form, acl).danger("Remove"));
-        let more = if acl.pattern == PatternType::Prefixed { " and whatever begins so" } else { "" };
+        let more = if acl.pattern == PatternType::Prefixed { " (prefix)" } else { "" };
         vec![
             Cell::Html(shown::name(&acl.principal)),
-            Cell::Text(if acl.permission == Permission::Deny { "may not" } else { "may" }.to_owned()),
+            Cell::Text(if acl.permission == Permission::Deny { "Deny" } else { "Allow" }.to_owned()),
             Cell::Text(acl.operation.to_string()),
             Cell::Html(shown::name(&format!("{}:{}{more}", acl.resource_type, acl.name))),
-            Cell::Html(shown::name(if &*acl.host == "*" { "anywhere" } else { &acl.host })),
+            Cell::Html(shown::name(if &*acl.host == "*" { "any" } else { &acl.host })),
             Cell::Html(remove.unwrap_or_default()),
         ]
     });
-    page.table(&["who", "", "does", "with", "from", ""], rows);
+    page.table(&["principal", "permission", "operation", "resource", "host", ""], rows);
     if found.len() > SHOWN_MAX {
-        page.paragraph(&format!("{} more: search for them.", found.len() - SHOWN_MAX));
+        page.paragraph(&format!("{} more: narrow the search to see them.", found.len() - SHOWN_MAX));
     }
     if let Some(form) = visit.form("/access/rule", "/access") {
         let form = form
-            .needed("Who; User:* is everybody", "who", "")
-            .choice("may or may not", "permission", &[("allow", "may"), ("deny", "may not")], "allow")
-            .choice("does", "does", &operations(), "Read")
-            .needed("with topic:NAME, group:ID, cluster", "with", "")
-            .tick("and whatever begins so", "prefixed")
-            .text("from address; empty for anywhere", "where", "");
-        page.raw(&form.button("Add the rule"));
+            .needed("Principal (User:* for all users)", "who", "")
+            .choice("Permission", "permission", &[("allow", "Allow"), ("deny", "Deny")], "allow")
+            .choice("Operation", "does", &operations(), "Read")
+            .needed("Resource (topic:NAME, group:ID, cluster)", "with", "")
+            .tick("Match as prefix", "prefixed")
+            .text("Host (leave empty for any)", "where", "");
+        page.raw(&form.button("Add ACL"));
     }
 }
 
@@ -158,21 +160,21 @@ fn page_with(sentence: String) -> Done {
 }
 
 fn sentence(done: &str, acls: &[Acl]) -> String {
-    acls.iter().map(|acl| format!("Rule {done}: {acl}.")).collect::<Vec<_>>().join(" ")
+    acls.iter().map(|acl| format!("{done} ACL: {acl}.")).collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn add_rule(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let acls = rule(visit)?;
     told(visit.admin.create_acls(acls.clone())?)?;
-    Ok(page_with(sentence("added", &acls)))
+    Ok(page_with(sentence("Added", &acls)))
 }
 
 pub(super) fn remove_rule(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let filters = rule(visit)?.iter().map(exactly).collect();
     let removed = told(visit.admin.delete_acls(filters)?)?;
     match removed.is_empty() {
-        true => Err(Failure::new(Exit::Failure, "nothing is removed", "there is no such rule any more")),
-        false => Ok(page_with(sentence("removed", &removed))),
+        true => Err(Failure::new(Exit::Failure, "cannot remove the ACL", "it no longer exists")),
+        false => Ok(page_with(sentence("Removed", &removed))),
     }
 }
 
@@ -195,10 +197,10 @@ fn users(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
             Cell::Html(remove.unwrap_or_default()),
         ]
     });
-    page.table(&["user", "logs in by", ""], rows);
+    page.table(&["user", "SCRAM mechanisms", ""], rows);
     if let Some(form) = visit.form("/access/user", "/access") {
-        let form = form.needed("Name", "user", "").password("New password", "password", "new-password");
-        page.raw(&form.button("Set the password"));
+        let form = form.needed("Username", "user", "").password("New password", "password", "new-password");
+        page.raw(&form.button("Set password"));
     }
     Ok(())
 }
@@ -208,7 +210,7 @@ pub(super) fn set_user(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let what = "cannot change the user";
     if visit.fields.0.iter().any(|(field, _)| field == "password") {
         alter_user(visit.admin, what, with_password(name, password)?)?;
-        return Ok(page_with(format!("User {name} has a new password.")));
+        return Ok(page_with(format!("Set the password of user {name}.")));
     }
     let known = split("", visit.admin.describe_users(vec![name.into()])?, Str::to_string).0;
     let known = known.get(name).into_iter().flatten();
@@ -234,11 +236,11 @@ pub(super) fn alter_user(
 
 /// What quotas can be about.
 const QUOTAS: [(&str, &str); 5] = [
-    ("producer_byte_rate", "bytes a second written"),
-    ("consumer_byte_rate", "bytes a second read"),
-    ("request_percentage", "percent of a thread's time"),
-    ("controller_mutation_rate", "partitions a second created or deleted"),
-    ("connection_creation_rate", "connections a second"),
+    ("producer_byte_rate", "produce rate (bytes/s)"),
+    ("consumer_byte_rate", "fetch rate (bytes/s)"),
+    ("request_percentage", "request time (% of a thread)"),
+    ("controller_mutation_rate", "partition mutations per second"),
+    ("connection_creation_rate", "new connections per second"),
 ];
 
 fn quotas(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
@@ -251,7 +253,7 @@ fn quotas(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
     };
     let part = |(kind, name): (&str, Option<&Str>)| match name {
         Some(name) => shown::name(&format!("{kind} {name}")),
-        None => format!("every other {kind}"),
+        None => format!("default {kind}"),
     };
     let mut rows = Vec::new();
     for (entity, values) in &quotas {
@@ -266,18 +268,18 @@ fn quotas(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
         }
     }
     if rows.is_empty() {
-        page.paragraph("Nobody has a quota.");
+        page.paragraph("No quotas are set.");
     } else {
-        page.table(&["who", "at most", "of what"], rows);
+        page.table(&["entity", "limit", "quota"], rows);
     }
     if let Some(form) = visit.form("/access/quota", "/access") {
         let form = form
-            .text("User; * for every other one", "user", "")
-            .text("Client id; * for every other one", "client-id", "")
-            .text("Address; * for every other one", "ip", "")
+            .text("User (* sets the default)", "user", "")
+            .text("Client id (* sets the default)", "client-id", "")
+            .text("IP address (* sets the default)", "ip", "")
             .choice("Quota", "quota", &QUOTAS, "producer_byte_rate")
-            .text("At most; empty takes it back", "value", "");
-        page.raw(&form.button("Set the quota"));
+            .text("Limit (leave empty to remove the quota)", "value", "");
+        page.raw(&form.button("Set quota"));
     }
     Ok(())
 }
@@ -291,8 +293,8 @@ pub(super) fn set_quota(visit: &mut Visit<'_>) -> Result<Done, Failure> {
         .collect();
     let entity = Entity::of(given.iter().map(|(kind, name)| (kind, name)));
     let Some(entity) = entity.filter(|_| !given.is_empty()) else {
-        let why = "name a user, a client id, both, or an address";
-        return Err(Failure::new(Exit::Usage, "nobody gets this quota", why));
+        let why = "enter a user, a client id, both, or an IP address";
+        return Err(Failure::new(Exit::Usage, "cannot set the quota", why));
     };
     let key = fields.needed("quota")?;
     let value = fields.number::<f64>("value")?;
@@ -302,6 +304,6 @@ pub(super) fn set_quota(visit: &mut Visit<'_>) -> Result<Done, Failure> {
         given.iter().map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("*"))).collect();
     Ok(page_with(match value {
         Some(value) => format!("Set {key} of {} to {value}.", names.join(", ")),
-        None => format!("Took {key} of {} back.", names.join(", ")),
+        None => format!("Removed the quota {key} of {}.", names.join(", ")),
     }))
 }

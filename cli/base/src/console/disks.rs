@@ -26,23 +26,23 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let (brokers, are_all) = visit.admin.describe_log_dirs_soon()?;
     let failed = brokers.values().flatten().filter(|directory| directory.error != ErrorCode::NONE).count();
     let mut page = match failed {
-        0 => Page::judged("Disks", true, "✓ all directories work", ""),
+        0 => Page::judged("Disks", true, "✓ all log directories online", ""),
         _ => Page::judged(
             "Disks",
             false,
-            "✗ a directory has failed",
-            "Mend the disk, then start its broker again.",
+            "✗ a log directory has failed",
+            "Repair or replace the disk, then restart its broker.",
         ),
     };
     if !are_all {
-        page.paragraph("A broker does not answer: its directories are missing here.");
+        page.paragraph("A broker does not respond, so its log directories are not shown.");
     }
     let human = |bytes: i64| if bytes < 0 { "unknown".to_owned() } else { human_bytes(bytes.unsigned_abs()) };
     let rows =
         brokers.iter().flat_map(|(broker, directories)| directories.iter().map(move |it| (broker, it)));
     let rows = rows.map(|(broker, directory)| {
         let state = match directory.error {
-            ErrorCode::NONE => "works".to_owned(),
+            ErrorCode::NONE => "online".to_owned(),
             error => format!("<strong class=\"bad\">{error}</strong>"),
         };
         let used = directory.replicas.values().map(|replica| replica.size.max(0)).sum();
@@ -56,8 +56,8 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             Cell::Text(human(directory.total_bytes)),
         ]
     });
-    page.table(&["broker", "directory", "state", "replicas", "logs", "free", "disk"], rows);
-    page.section("The largest topics");
+    page.table(&["broker", "directory", "state", "replicas", "used", "free", "capacity"], rows);
+    page.section("Largest topics");
     largest(&mut page, &brokers);
     Ok(page)
 }
@@ -80,5 +80,5 @@ fn largest(page: &mut Page, brokers: &BTreeMap<i32, Vec<LogDir>>) {
         );
         vec![Cell::Html(shown::link(&format!("/topic?name={}", encoded(topic)), topic)), Cell::Html(bar)]
     });
-    page.table(&["topic", "all replicas"], rows);
+    page.table(&["topic", "size of all replicas"], rows);
 }

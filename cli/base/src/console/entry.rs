@@ -147,22 +147,22 @@ fn closed(why: &str) -> Response {
 }
 
 fn login_page(refusal: &str) -> Page {
-    let mut page = Page::plain("Log in", "With the name and password that clients of this cluster use.");
+    let mut page = Page::plain("Log in", "Use the username and password of a Kafka user of this cluster.");
     form(&mut page, refusal, "/login", "", "current-password", "", "Log in");
     page
 }
 
 fn first_page(refusal: &str) -> Page {
-    let lead = "Nobody has a password in this cluster yet. Choose one for its administrator: a SCRAM user of the cluster, who can log in \
-                here from now on.";
+    let lead = "This cluster has no users yet. Choose a password for its administrator. This creates a \
+         SCRAM user who can log in to the console.";
     let mut page = Page::plain("Welcome to Klamm", lead);
     let again = forms::input(
-        "The same again",
+        "Repeat password",
         "again",
         "",
         "type=\"password\" autocomplete=\"new-password\" required minlength=\"8\"",
     );
-    form(&mut page, refusal, "/first", "admin", "new-password", &again, "Set the password");
+    form(&mut page, refusal, "/first", "admin", "new-password", &again, "Set password");
     page
 }
 
@@ -171,7 +171,7 @@ fn form(page: &mut Page, refusal: &str, action: &str, user: &str, kind: &str, mo
         page.raw(&forms::notice(false, &escaped(refusal)));
     }
     let user =
-        forms::input("Name", "user", user, "type=\"text\" autocomplete=\"username\" required autofocus");
+        forms::input("Username", "user", user, "type=\"text\" autocomplete=\"username\" required autofocus");
     let password = forms::input(
         "Password",
         "password",
@@ -200,7 +200,7 @@ async fn log_in(console: &Console, caller: &Caller, fields: &Fields) -> Response
             let_in(console, caller, login)
         }
         Err(failure) => {
-            tracing::warn!(target: "klamm::console", %user, %client, reason = %failure.why, "a login was refused");
+            tracing::warn!(target: "klamm::console", %user, %client, reason = %failure.why, "login failed");
             tokio::time::sleep_until(began + DELAY).await;
             let told = format!("{}: {}", failure.what, failure.why);
             (StatusCode::UNAUTHORIZED, frame::bare(login_page(&told))).into_response()
@@ -249,7 +249,7 @@ async fn on_thread<T: Send + 'static>(
 }
 
 fn refused() -> Failure {
-    Failure::new(Exit::Failure, "You are not let in", "there is no such user, or the password is another one")
+    Failure::new(Exit::Failure, "Login failed", "wrong username or password")
 }
 
 fn not_administrator(user: &str) -> Failure {
@@ -309,7 +309,7 @@ fn check_at_broker(
                     let asker = Asker { principal: Principal::user(user.as_str()), host: door.source() };
                     return Ok(Login { user, options, asker, credentials });
                 }
-                Err(failure) if !failure.what.starts_with("cannot log in") => refusal = failure,
+                Err(failure) if !is_authentication_failure(&failure) => refusal = failure,
                 // All listeners share the SCRAM credentials. Users of PLAIN are configured per listener.
                 Err(_) if mechanism != Mechanism::Plain => break,
                 Err(_) => {}
@@ -317,6 +317,11 @@ fn check_at_broker(
         }
     }
     Err(refusal)
+}
+
+/// Whether the broker rejected the credentials, as reported by `waiting::refused_login`.
+fn is_authentication_failure(failure: &Failure) -> bool {
+    ["authentication failed", "cannot log in"].iter().any(|start| failure.what.starts_with(start))
 }
 
 async fn first_visit(console: &Console, caller: &Caller, fields: &Fields) -> Response {
@@ -330,9 +335,9 @@ async fn first_visit(console: &Console, caller: &Caller, fields: &Fields) -> Res
     };
     let (user, password) = (fields.text("user"), fields.raw("password"));
     let wrong = match () {
-        () if user.is_empty() => "The name is missing.",
-        () if password.chars().count() < PASSWORD_MIN => "The password has fewer than eight letters.",
-        () if password != fields.raw("again") => "The two passwords differ.",
+        () if user.is_empty() => "The username is missing.",
+        () if password.chars().count() < PASSWORD_MIN => "The password must have at least eight characters.",
+        () if password != fields.raw("again") => "The passwords do not match.",
         () => "",
     };
     if !wrong.is_empty() {
@@ -340,7 +345,7 @@ async fn first_visit(console: &Console, caller: &Caller, fields: &Fields) -> Res
     }
     match make_user(console, door, user, password).await {
         Ok(login) => {
-            tracing::info!(target: "klamm::console", %user, "the first administrator has a password");
+            tracing::info!(target: "klamm::console", %user, "created the first administrator");
             let_in(console, caller, login)
         }
         Err(failure) => {
@@ -359,7 +364,7 @@ async fn make_user(console: &Console, door: Door, user: &str, password: &str) ->
     let (options, name, secret) = (door.options(None)?, user.to_owned(), password.to_owned());
     let create = move || {
         let changes = with_password(&name, &secret)?;
-        alter_user(&mut AdminSession::quiet(&options, "klamm-console")?, "cannot make the user", changes)
+        alter_user(&mut AdminSession::quiet(&options, "klamm-console")?, "cannot create the user", changes)
     };
     on_thread(console, create).await?;
     // The controller has committed the credentials, but this node may not have applied them yet.

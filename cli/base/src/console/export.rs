@@ -108,7 +108,7 @@ fn respond(console: Arc<Console>, session: Arc<Session>, export: Export) -> Resp
             }
             next = match tokio::runtime::Handle::current().block_on(session.login.standing(&console.view)) {
                 Standing::Valid => part(&mut reading, is_csv),
-                _ => Err(Failure::new(Exit::Failure, "the login has ended", "it is no longer valid")),
+                _ => Err(Failure::new(Exit::Failure, "the session has ended", "it is no longer valid")),
             };
             if let Err(error) = &next {
                 tracing::warn!(target: "klamm::console", user = %session.login.user, %topic, %error, "an export was aborted");

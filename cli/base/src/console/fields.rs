@@ -42,8 +42,8 @@ impl Fields {
         number.map_err(|_| {
             Failure::new(
                 Exit::Usage,
-                format!("`{name}` cannot be used"),
-                format!("`{text}` is no such number"),
+                format!("`{name}` is invalid"),
+                format!("`{text}` is not a valid number for this field"),
             )
         })
     }
@@ -76,6 +76,12 @@ mod tests {
         let fields = Fields(vec![("a".into(), " 1\u{202f}000 ".into()), ("b".into(), "x".into())]);
         assert_eq!(fields.number::<i64>("a"), Ok(Some(1000)));
         assert_eq!(fields.number::<i64>("c"), Ok(None));
-        assert!(fields.number::<i64>("b").unwrap_err().to_string().contains("`x` is no such number"));
+        assert!(
+            fields
+                .number::<i64>("b")
+                .unwrap_err()
+                .to_string()
+                .contains("`x` is not a valid number for this field")
+        );
     }
 }

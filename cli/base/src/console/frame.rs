@@ -28,7 +28,7 @@ const MENU: [(Place, &str, &str); 7] = [
     (Place::Transactions, "/transactions", "Transactions"),
     (Place::Access, "/access", "Access"),
     (Place::Disks, "/disks", "Disks"),
-    (Place::Timeline, "/timeline", "Time line"),
+    (Place::Timeline, "/timeline", "Timeline"),
 ];
 
 /// The frame of one page.
@@ -60,7 +60,7 @@ impl Frame<'_> {
             notices.push_str(&forms::notice(is_good, &escaped(&sentence)));
         }
         if self.is_read_only {
-            notices.push_str("<p class=\"quiet\">Nothing can be changed here.</p>");
+            notices.push_str("<p class=\"quiet\">This console is read-only.</p>");
         }
         let live = if self.live { " data-live" } else { "" };
         let (title, body) = page.into_parts();
@@ -81,7 +81,7 @@ fn document(title: &str, menu: &str, body: &str) -> String {
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\
          <title>{title} · Klamm</title><link rel=\"icon\" href=\"data:,\"><link rel=\"stylesheet\" href=\"/console.css\">\
          <script type=\"module\" src=\"/console.js\"></script></head>\n\
-         <body class=\"console\"><a class=\"skip\" href=\"#main\">To the content</a>{menu}<main id=\"main\">{body}</main></body></html>\n"
+         <body class=\"console\"><a class=\"skip\" href=\"#main\">Skip to content</a>{menu}<main id=\"main\">{body}</main></body></html>\n"
     )
 }
 
@@ -90,7 +90,7 @@ pub(super) fn failed(failure: &Failure) -> Page {
     let Failure { what, why, next, .. } = failure;
     let mut page = Page::judged(what, false, "✗ cannot be shown", why);
     if !next.is_empty() {
-        page.paragraph(&format!("What helps: {next}"));
+        page.paragraph(&format!("Next step: {next}"));
     }
     page
 }

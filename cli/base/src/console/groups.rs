@@ -51,7 +51,10 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let mut page = Page::plain("Groups", &counted(found.len() as u64, "group"));
     page.raw(&forms::search("Search", "q", visit.fields.text("q"), ""));
     if !are_all {
-        page.paragraph("A broker does not answer: its groups are missing until others look after them.");
+        page.paragraph(
+            "A broker does not respond. Its groups are not shown until another broker becomes \
+             their coordinator.",
+        );
     }
     let mut rows = Vec::new();
     for group in found.iter().take(LISTED_MAX) {
@@ -67,9 +70,9 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             waiting.map_or(Cell::Text("unknown".to_owned()), |lag| Cell::Number(lag.unsigned_abs())),
         ]);
     }
-    page.table(&["group", "type", "state", "members", "records to read"], rows);
+    page.table(&["group", "type", "state", "members", "consumer lag"], rows);
     if found.len() > LISTED_MAX {
-        page.paragraph(&format!("{} more: search for them by name.", found.len() - LISTED_MAX));
+        page.paragraph(&format!("{} more: search by name to see them.", found.len() - LISTED_MAX));
     }
     Ok(page)
 }
@@ -95,16 +98,16 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let mut page = Page::plain(&title, "");
     let mut facts = vec![
         ("State".to_owned(), group.description.state.to_string()),
-        ("Records to read".to_owned(), waiting.to_string()),
+        ("Consumer lag".to_owned(), waiting.to_string()),
         ("Members".to_owned(), members.len().to_string()),
-        ("Strategy".to_owned(), group.description.protocol.to_string()),
+        ("Assignor".to_owned(), group.description.protocol.to_string()),
     ];
     facts.retain(|(_, value)| !value.is_empty());
     page.facts(&facts);
     let looks = lock(&visit.session.lags).add(&id, waiting);
     if looks.len() > 2 {
-        let caption = "Records that the group has still to read, since you look at it.";
-        page.lines("records", vec![("to read".to_owned(), looks)], caption);
+        let caption = "Consumer lag since this page was opened";
+        page.lines("records", vec![("lag".to_owned(), looks)], caption);
     }
     page.section("Partitions");
     let rows = group.partitions.iter().map(|partition| {
@@ -120,10 +123,10 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             Cell::Html(member),
         ]
     });
-    page.table(&["topic", "partition", "next record", "end", "to read", "read by"], rows);
+    page.table(&["topic", "partition", "committed offset", "end offset", "lag", "member"], rows);
     page.section("Members");
     if members.is_empty() {
-        page.paragraph("The group has no members now.");
+        page.paragraph("The group has no active members.");
     } else {
         let rows = members.iter().map(|member| {
             let partitions: Vec<String> =
@@ -135,38 +138,39 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
                 Cell::Html(partitions.join(", ")),
             ]
         });
-        page.table(&["client", "from", "member", "partitions"], rows);
+        page.table(&["client id", "host", "member id", "partitions"], rows);
     }
     changes(visit, &mut page, &id, members.is_empty());
     Ok(page)
 }
 
 const PLACES: [(&str, &str); 5] = [
-    ("earliest", "the first record"),
-    ("latest", "the end"),
-    ("offset", "this offset"),
-    ("shift", "so many records further, or back"),
-    ("time", "the first record since"),
+    ("earliest", "earliest offset"),
+    ("latest", "latest offset"),
+    ("offset", "specific offset"),
+    ("shift", "shift by a number of offsets"),
+    ("time", "first offset at or after a time"),
 ];
 
 fn changes(visit: &Visit<'_>, page: &mut Page, id: &Str, is_empty: bool) {
     let here = format!("/group?id={}", encoded(id));
     let Some(delete) = visit.form("/group/delete", &here) else { return };
-    page.section("Go on elsewhere");
+    page.section("Reset offsets");
     if !is_empty {
-        page.paragraph("Offsets can be moved once all members have stopped.");
+        page.paragraph("Offsets can be reset only after all members have stopped.");
         return;
     }
     // Looking at what would happen changes nothing, so it is a question and no change.
     page.raw(&format!(
-        "<form action=\"/group/move\"><input type=\"hidden\" name=\"id\" value=\"{}\">{}{}{}<button>Show what would happen</button></form>",
+        "<form action=\"/group/move\"><input type=\"hidden\" name=\"id\" \
+         value=\"{}\">{}{}{}<button>Preview</button></form>",
         klamm_reports::html::escaped(id),
-        forms::choice("Go on at", "to", &PLACES, "earliest"),
-        forms::input("Offset, number or time", "at", "", forms::TEXT),
-        forms::input("Only of topic or topic:0,1,2", "of", "", forms::TEXT),
+        forms::choice("Reset to", "to", &PLACES, "earliest"),
+        forms::input("Offset, shift or time", "at", "", forms::TEXT),
+        forms::input("Limit to TOPIC or TOPIC:0,1,2", "of", "", forms::TEXT),
     ));
     page.raw(
-        &delete.hidden("id", id).needed("Type the group's name", "typed", "").danger("Delete the group"),
+        &delete.hidden("id", id).needed("Type the group id to confirm", "typed", "").danger("Delete group"),
     );
 }
 
@@ -178,7 +182,7 @@ fn planned(visit: &mut Visit<'_>, fields: &Fields) -> Result<(Str, Place, Plan),
         "offset" => ResetTo::Offset(fields.number("at")?.unwrap_or(0)),
         "shift" => ResetTo::Shift(fields.number("at")?.unwrap_or(0)),
         "time" => {
-            let wrong = |why| Failure::new(Exit::Usage, "this is no time to go on at", why);
+            let wrong = |why| Failure::new(Exit::Usage, "invalid time", why);
             ResetTo::Timestamp(parse_time(fields.text("at")).map_err(wrong)?)
         }
         _ => ResetTo::Earliest,
@@ -189,8 +193,8 @@ fn planned(visit: &mut Visit<'_>, fields: &Fields) -> Result<(Str, Place, Plan),
         chosen => select_partitions(visit.admin, &[chosen.to_owned()])?,
     };
     if selected.is_empty() {
-        let why = "the group has no offsets";
-        return Err(Failure::new(Exit::Failure, "there is nothing to move", why).next("name a topic"));
+        let why = "the group has no committed offsets";
+        return Err(Failure::new(Exit::Failure, "cannot reset offsets", why).next("enter a topic"));
     }
     let plan = plan(visit.admin, &place.offsets, &selected, &to)?;
     Ok((id, place, plan))
@@ -199,14 +203,14 @@ fn planned(visit: &mut Visit<'_>, fields: &Fields) -> Result<(Str, Place, Plan),
 pub(super) fn preview(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let fields = visit.fields;
     let (id, place, Plan { offsets, notes }) = planned(visit, fields)?;
-    let lead = "Nothing has changed yet. This is where the group would go on.";
+    let lead = "Preview of the offset reset. Nothing has been changed yet.";
     let mut page = Page::plain(&format!("Group {}", shown::visible(&id)), lead);
     notes.iter().for_each(|note| page.paragraph(note));
     let rows = offsets.iter().map(|(name, offset)| {
         let now = place.offsets.get(name).copied();
         let change = match now.map(|now| offset - now) {
             None => "sets the first committed offset".to_owned(),
-            Some(0) => "stays".to_owned(),
+            Some(0) => "no change".to_owned(),
             Some(skipped @ 1..) => format!("skips {}", counted(skipped.unsigned_abs(), "offset")),
             Some(again) => format!("reads {} again", counted(again.unsigned_abs(), "offset")),
         };
@@ -217,15 +221,15 @@ pub(super) fn preview(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             Cell::Text(change),
         ]
     });
-    page.table(&["partition", "now", "then", "which means"], rows);
+    page.table(&["partition", "current offset", "new offset", "effect"], rows);
     let here = format!("/group?id={}", encoded(&id));
     if let Some(mut form) = visit.form("/group/moved", &here) {
         for name in ["id", "to", "at", "of"] {
             form = form.hidden(name, fields.text(name));
         }
-        page.raw(&form.button("Move the offsets"));
+        page.raw(&form.button("Reset offsets"));
     }
-    page.raw(&format!("<p>{}</p>", shown::link(&here, "Leave them where they are")));
+    page.raw(&format!("<p>{}</p>", shown::link(&here, "Cancel")));
     Ok(page)
 }
 
@@ -234,17 +238,18 @@ pub(super) fn apply(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let (id, place, Plan { offsets, .. }) = planned(visit, fields)?;
     let results = place.change(visit.admin, &id, &offsets)?;
     let (moved, failure) =
-        split(&format!("cannot move the offsets of group {id}"), results, ToString::to_string);
+        split(&format!("cannot reset the offsets of group {id}"), results, ToString::to_string);
     failure.map_or(Ok(()), |failure| Err(failure.next("stop the members of the group first")))?;
-    let sentence = format!("Moved group {id} in {}.", counted(moved.len() as u64, "partition"));
+    let sentence =
+        format!("Reset the offsets of group {id} in {}.", counted(moved.len() as u64, "partition"));
     Ok(Done { sentence, next: format!("/group?id={}", encoded(&id)) })
 }
 
 pub(super) fn delete(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let id = visit.fields.needed("id")?;
     if visit.fields.text("typed") != id {
-        let why = "another name was typed than that of the group";
-        return Err(Failure::new(Exit::Usage, "nothing is deleted", why));
+        let why = "the confirmation does not match the group id";
+        return Err(Failure::new(Exit::Usage, "the group was not deleted", why));
     }
     let (_, failure) = split_named("delete", "group", visit.admin.delete_groups(vec![id.into()])?);
     failure.map_or(Ok(()), Err)?;

@@ -131,7 +131,7 @@ pub fn pages(is_read_only: bool) -> Pages {
 
 fn router(console: &Arc<Console>) -> Router {
     routes::router(console)
-        .fallback(async || (StatusCode::NOT_FOUND, "there is no such page; the console begins at /\n"))
+        .fallback(async || (StatusCode::NOT_FOUND, "page not found; the console's start page is /\n"))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn(guard))
 }
@@ -206,11 +206,11 @@ fn change(console: &Arc<Console>, change: Change) -> MethodRouter {
                 }
                 let fields = Fields(given);
                 if fields.text("token") != session.token {
-                    let why = "the form does not come from this session: load the page again\n";
+                    let why = "the form belongs to another session: reload the page\n";
                     return (StatusCode::FORBIDDEN, why).into_response();
                 }
                 if console.is_read_only {
-                    let why = "nothing is changed here: klamm.console.read.only is true\n";
+                    let why = "the console is read-only: klamm.console.read.only is true\n";
                     return (StatusCode::FORBIDDEN, why).into_response();
                 }
                 let from = fields.text("from").to_owned();
@@ -252,7 +252,7 @@ async fn visit<T: Send + 'static>(
         })
     };
     tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| {
-        let why = "an internal check failed; the log of the broker says where";
-        Err(Failure::new(Exit::Failure, "this page cannot be made", why))
+        let why = "an internal check failed; see the broker's log";
+        Err(Failure::new(Exit::Failure, "cannot show this page", why))
     })
 }

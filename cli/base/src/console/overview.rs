@@ -32,12 +32,13 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let mut troubles = troubles(&ills, away, &directories);
     troubles.extend(quorum.iter().flat_map(quorum_warnings));
     if !has_controller {
-        let what = "No controller is active: nothing can be changed, and this is what the broker knew last. A majority of the voters has to \
-                    run and reach one another.";
+        let what = "No active controller: the cluster cannot be changed, and this page shows the \
+             broker's last known state. A majority of the voters must be running and able to \
+             reach each other.";
         troubles.insert(0, what.to_owned());
     }
     let mut page = match troubles.is_empty() {
-        true => Page::judged("Cluster", true, "✓ all is well", &ills.words()),
+        true => Page::judged("Cluster", true, "✓ healthy", &ills.words()),
         false => Page::judged("Cluster", false, "✗ needs attention", &troubles.join(" ")),
     };
     let mut facts = vec![
@@ -56,17 +57,17 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     }
     page.section("Nodes");
     nodes(&mut page, &cluster, quorum.as_ref(), &loads, &directories);
-    page.section("What has happened last");
+    page.section("Recent events");
     let moments = timeline::newest(visit, "", MOMENTS);
     timeline::table(&mut page, &moments);
-    page.raw("<p><a href=\"/timeline\">The whole time line</a></p>");
+    page.raw("<p><a href=\"/timeline\">Full timeline</a></p>");
     features.iter().for_each(|known| self::features(&mut page, known));
     Ok(page)
 }
 
 /// How many serve.
 fn brokers(all: usize, away: usize) -> String {
-    if away == 0 { all.to_string() } else { format!("{} of {all}", all - away) }
+    if away == 0 { all.to_string() } else { format!("{} of {all} online", all - away) }
 }
 
 /// What somebody has to do something about, one sentence each.
@@ -77,9 +78,9 @@ fn troubles(ills: &Ills, away: usize, directories: &BTreeMap<i32, Vec<LogDir>>) 
         1 => troubles.push(format!("1 {one}.")),
         count => troubles.push(format!("{count} {several}.")),
     };
-    tell(ills.without_leader, "partition cannot be read or written", "partitions cannot be read or written");
-    tell(away, "broker is away", "brokers are away");
-    tell(ills.under_replicated, "partition lacks a replica", "partitions lack replicas");
+    tell(ills.without_leader, "partition is offline", "partitions are offline");
+    tell(away, "broker is fenced", "brokers are fenced");
+    tell(ills.under_replicated, "partition is under-replicated", "partitions are under-replicated");
     let failed =
         directories.values().flatten().filter(|directory| directory.error != ErrorCode::NONE).count();
     tell(failed, "log directory has failed", "log directories have failed");
@@ -96,13 +97,13 @@ fn nodes(
     let rows = members(cluster, quorum, loads).into_iter().map(|member| {
         let Member { id, broker, load, role, lag } = member;
         let state = match broker {
-            Some(broker) if broker.is_fenced => "<strong class=\"bad\">away</strong>",
-            Some(_) => "serves",
+            Some(broker) if broker.is_fenced => "<strong class=\"bad\">fenced</strong>",
+            Some(_) => "online",
             None => "controller only",
         };
         let place = role.unwrap_or_default();
         let place = match lag.filter(|lag| *lag > 0) {
-            Some(lag) => format!("{place}, {lag} behind"),
+            Some(lag) => format!("{place}, lag {lag}"),
             None => place.to_owned(),
         };
         let address = broker.map_or_else(String::new, |broker| format!("{}:{}", broker.host, broker.port));
@@ -117,7 +118,8 @@ fn nodes(
             Cell::Text(place),
         ]
     });
-    let headings = ["node", "address", "rack", "state", "leads", "in sync", "disk", "in the quorum"];
+    let headings =
+        ["node", "address", "rack", "state", "leader of", "in-sync replicas", "disk", "quorum role"];
     page.table(&headings, rows);
 }
 
@@ -138,7 +140,7 @@ fn disk(directories: Option<&Vec<LogDir>>) -> String {
 fn features(page: &mut Page, features: &FeatureDescription) {
     let line = |(name, (low, high)): (&Str, &(i16, i16))| {
         let level = features.finalized.get(name).copied().unwrap_or_default();
-        format!("{name}: level {level}, this broker knows {low} to {high}")
+        format!("{name}: level {level} (this broker supports {low} to {high})")
     };
     let lines: Vec<String> = features.supported.iter().map(line).collect();
     page.folded("Features", &lines.join("\n"));
@@ -154,7 +156,7 @@ mod tests {
         let told = troubles(&ills, 1, &BTreeMap::new());
         assert_eq!(
             told,
-            ["1 partition cannot be read or written.", "1 broker is away.", "3 partitions lack replicas."]
+            ["1 partition is offline.", "1 broker is fenced.", "3 partitions are under-replicated."]
         );
         assert!(troubles(&Ills { partitions: 9, ..Ills::default() }, 0, &BTreeMap::new()).is_empty());
     }

@@ -53,7 +53,7 @@ impl Search {
             "oldest" => Begin::Oldest,
             "offset" => Begin::Offset(fields.number("at")?.unwrap_or(0)),
             "time" => {
-                let wrong = |why| Failure::new(Exit::Usage, "this is no time to begin at", why);
+                let wrong = |why| Failure::new(Exit::Usage, "invalid start time", why);
                 Begin::Time(parse_time(fields.text("at")).map_err(wrong)?)
             }
             _ => Begin::Newest,
@@ -136,7 +136,7 @@ fn parse_resume(text: &str) -> Result<BTreeMap<i32, Offset>, Failure> {
         Some((partition.parse().ok()?, offset.parse().ok()?))
     };
     let wrong = || {
-        Failure::new(Exit::Usage, "cannot continue the search", "the link is damaged").next("search again")
+        Failure::new(Exit::Usage, "cannot continue the search", "the link is invalid").next("search again")
     };
     text.split('_').map(place).collect::<Option<_>>().ok_or_else(wrong)
 }

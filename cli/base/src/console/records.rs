@@ -18,12 +18,8 @@ const HEADER_BYTES_MAX: usize = 512;
 /// Proxies reject longer URLs.
 const LINK_BYTES_MAX: usize = 7_000;
 
-const BEGINS: [(&str, &str); 4] = [
-    ("newest", "the newest"),
-    ("oldest", "the oldest"),
-    ("offset", "from offset …"),
-    ("time", "from time …"),
-];
+const BEGINS: [(&str, &str); 4] =
+    [("newest", "newest"), ("oldest", "oldest"), ("offset", "from offset …"), ("time", "from time …")];
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let fields = visit.fields;
@@ -62,7 +58,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         };
         more = match resume.len() <= LINK_BYTES_MAX {
             true => format!("<a rel=\"next\" href=\"/records?{query}&amp;resume={resume}\">{words}</a>"),
-            false => "To continue, choose one partition, or save all matching records.".to_owned(),
+            false => "To continue, choose one partition, or export all matching records.".to_owned(),
         };
     }
     drop(reading);
@@ -73,8 +69,9 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         page.raw(&format!("<p>{more}</p>"));
     }
     page.raw(&format!(
-        "<p class=\"actions\"><a href=\"/records/export?as=jsonl&amp;{query}\" download>Save as JSON lines</a>\
-         <a href=\"/records/export?as=csv&amp;{query}\" download>Save as a table (CSV)</a></p>"
+        "<p class=\"actions\"><a href=\"/records/export?as=jsonl&amp;{query}\" download>Export as \
+         JSON lines</a><a href=\"/records/export?as=csv&amp;{query}\" download>Export as \
+         CSV</a></p>"
     ));
     page.section("Send a record");
     sending::form(visit, &mut page, &topic)?;
@@ -94,16 +91,16 @@ fn search_form(page: &mut Page, fields: &Fields, search: &Search) {
     let live = if fields.is_set("live") { " checked" } else { "" };
     page.raw(&format!(
         "<form class=\"search\" role=\"search\"{}><input type=\"hidden\" name=\"topic\" value=\"{}\">{}{}{}{}{}{}{}\
-         <label class=\"tick\"><input type=\"checkbox\" name=\"live\" value=\"1\"{live}>keep looking</label><button>Show</button></form>",
+         <label class=\"tick\"><input type=\"checkbox\" name=\"live\" value=\"1\"{live}>Live tail</label><button>Show</button></form>",
         if fields.is_set("live") { " data-again" } else { "" },
         escaped(&search.topic),
         forms::choice("Show", "begin", &BEGINS, fields.text("begin")),
         input("Offset or time", "at"),
         input("Partition", "partition"),
-        input("Key has", "key"),
-        input("Value has", "value"),
-        input("Header has", "header"),
-        forms::input("At most", "count", &search.count.to_string(), "type=\"number\" min=\"1\" max=\"500\""),
+        input("Key contains", "key"),
+        input("Value contains", "value"),
+        input("Header contains", "header"),
+        forms::input("Limit", "count", &search.count.to_string(), "type=\"number\" min=\"1\" max=\"500\""),
     ));
 }
 

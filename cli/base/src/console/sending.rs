@@ -54,18 +54,17 @@ pub(super) fn form(visit: &mut Visit<'_>, page: &mut Page, topic: &str) -> Resul
     }
     let mut fixed = Vec::new();
     match editable(record.key.as_ref(), false) {
-        Some(key) => form = form.text("Key; empty for none", "key", key),
+        Some(key) => form = form.text("Key (leave empty for null)", "key", key),
         None => fixed.push("key"),
     }
-    form = form.text("Partition; empty to let the key decide", "partition", &partition);
+    form = form.text("Partition (leave empty to choose by key)", "partition", &partition);
     match editable(record.value.as_ref(), true) {
         Some(value) => form = form.lines("Value", "value", value),
         None => fixed.push("value"),
     }
-    form =
-        form.ticked("no value: delete the key from a compacted topic", "tombstone", record.value.is_none());
+    form = form.ticked("Send a tombstone (null value)", "tombstone", record.value.is_none());
     match editable_headers(&record.headers) {
-        Some(headers) => form = form.lines("Headers, one NAME: VALUE a line", "headers", &headers),
+        Some(headers) => form = form.lines("Headers (one NAME: VALUE per line)", "headers", &headers),
         None => fixed.push("headers"),
     }
     if !fixed.is_empty() {
@@ -100,8 +99,8 @@ fn read_headers(text: &str) -> Result<Vec<Header>, Failure> {
         Some((name, value)) => Ok((name.trim().into(), Some(value.trim().to_owned().into()))),
         None => Err(Failure::new(
             Exit::Usage,
-            "the headers cannot be used",
-            format!("`{line}` is no NAME: VALUE"),
+            "invalid headers",
+            format!("`{line}` is not of the form NAME: VALUE"),
         )),
     };
     lines.map(header).collect()
@@ -147,7 +146,7 @@ pub(super) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
                 }
                 Some(ProducerOutcome::Failed { reason, maybe_written, .. }) => {
                     let failure = Failure::new(Exit::Failure, "the record was not acknowledged", reason);
-                    let next = if maybe_written { "it may be in the log all the same" } else { "" };
+                    let next = if maybe_written { "it may still have been written" } else { "" };
                     return Err(failure.next(next));
                 }
                 Some(_) => {}
@@ -155,7 +154,7 @@ pub(super) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
                     return Err(Failure::new(
                         Exit::Failure,
                         "the record was not sent",
-                        "the client has ended",
+                        "the producer has stopped",
                     ));
                 }
             }

@@ -76,7 +76,7 @@ pub(super) fn content(bytes: Option<&[u8]>) -> String {
     }
     let is_cut = end < text.len() || class == "bytes" && bytes.len() > BYTES_SHOWN_MAX / 4;
     let more = match is_cut {
-        true => format!("<p class=\"quiet\">… {} altogether</p>", human_bytes(bytes.len() as u64)),
+        true => format!("<p class=\"quiet\">… {} in total</p>", human_bytes(bytes.len() as u64)),
         false => String::new(),
     };
     format!("<pre class=\"{class}\" dir=\"ltr\">{}</pre>{more}", escaped(&visible(&text[..end])))
@@ -131,7 +131,7 @@ mod tests {
     fn large_values_are_cut() {
         for bytes in [vec![b'a'; 50 << 20], vec![0xff; 50 << 20], "ü".repeat(3000).into_bytes()] {
             let shown = content(Some(&bytes));
-            assert!(shown.len() < 8 * BYTES_SHOWN_MAX && shown.contains("altogether"), "{}", shown.len());
+            assert!(shown.len() < 8 * BYTES_SHOWN_MAX && shown.contains("in total"), "{}", shown.len());
         }
     }
 }

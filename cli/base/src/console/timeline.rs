@@ -55,7 +55,7 @@ pub(super) fn subjects(fields: &Fields) -> Vec<Right> {
 impl Changes {
     /// Somebody has changed something.
     pub(super) fn note(&self, user: &str, sentence: &str, subjects: Vec<Right>) {
-        tracing::info!(target: "klamm::console", %user, change = %sentence, "changed by hand");
+        tracing::info!(target: "klamm::console", %user, change = %sentence, "changed in the console");
         let mut changes = lock(&self.0);
         if changes.len() == CHANGES_MAX {
             changes.pop_front();
@@ -126,45 +126,43 @@ fn of_moment(moment: &Moment) -> Row {
     let row = |text: String| Row::new(*at_ms, text);
     let after = |words: &str| after_ms.map_or_else(String::new, |ms| format!("{words} for {}", lasted(ms)));
     let row = match what {
-        Happening::BrokerStarted(id) => row(format!("Broker {id} has started")),
-        Happening::BrokerServes(id) => row(format!("Broker {id} serves")).costs(after("it was away")),
+        Happening::BrokerStarted(id) => row(format!("Broker {id} started")),
+        Happening::BrokerServes(id) => row(format!("Broker {id} is online")).costs(after("unavailable")),
         Happening::BrokerFenced(id) => {
-            row(format!("Broker {id} is left out: it does not answer, or has stopped"))
-                .grave()
-                .like("clean-election")
+            row(format!("Broker {id} was fenced (unreachable or stopped)")).grave().like("clean-election")
         }
         Happening::BrokerStops(id) => {
-            row(format!("Broker {id} hands over what it leads, and stops")).like("rolling-restart")
+            row(format!("Broker {id} started a controlled shutdown")).like("rolling-restart")
         }
-        Happening::BrokerRemoved(id) => row(format!("Broker {id} was taken out of the cluster")),
-        Happening::DirectoryLost(id) => row(format!("Broker {id} has lost a log directory")).grave(),
+        Happening::BrokerRemoved(id) => row(format!("Broker {id} was unregistered")),
+        Happening::DirectoryLost(id) => row(format!("A log directory of broker {id} went offline")).grave(),
         Happening::LeaderElected { from: _, to, is_unclean: true } => {
-            row(format!("Broker {to} leads {partitions} although it may lack acknowledged records"))
-                .costs("records may be lost")
+            row(format!("Broker {to} became leader of {partitions} in an unclean election"))
+                .costs("acknowledged records may be lost")
                 .grave()
                 .like("unclean-election")
         }
         Happening::LeaderElected { from: Some(from), to, .. } => {
-            row(format!("Broker {to} leads {partitions} in the place of broker {from}"))
+            row(format!("Broker {to} replaced broker {from} as leader of {partitions}"))
                 .like("clean-election")
         }
         Happening::LeaderElected { from: None, to, .. } => {
-            row(format!("Broker {to} leads {partitions} again")).costs(after("nobody could read or write"))
+            row(format!("Broker {to} became leader of {partitions}")).costs(after("offline"))
         }
-        Happening::LeaderLost(id) => row(format!("Nobody leads {partitions} any more; broker {id} did"))
-            .costs("nobody can read or write")
+        Happening::LeaderLost(id) => row(format!("{partitions} went offline (last leader: broker {id})"))
+            .costs("clients cannot read or write")
             .grave(),
         Happening::LeftIsr(id) => {
-            row(format!("Broker {id} is out of sync in {partitions}")).like("high-watermark")
+            row(format!("Broker {id} left the ISR of {partitions}")).like("high-watermark")
         }
-        Happening::JoinedIsr(id) => row(format!("Broker {id} is in sync in {partitions}")),
+        Happening::JoinedIsr(id) => row(format!("Broker {id} joined the ISR of {partitions}")),
         Happening::ReassignmentStarted => row(format!("Reassignment of {partitions} started")),
         Happening::ReassignmentCancelled => row(format!("Reassignment of {partitions} cancelled")),
         Happening::ReplicasChanged => row(format!("{partitions} reassigned")),
         Happening::TopicCreated => row(format!("{} created", many("topic"))),
         Happening::TopicDeleted => row(format!("{} deleted", many("topic"))),
         Happening::SettingChanged { of, key } => row(format!("Setting {key} of {of} changed")),
-        Happening::FeatureChanged { name, level } => row(format!("Feature {name} is at level {level}")),
+        Happening::FeatureChanged { name, level } => row(format!("Feature {name} changed to level {level}")),
     };
     Row {
         names: names.iter().map(ToString::to_string).collect(),
@@ -180,33 +178,32 @@ fn of_event(at_ms: i64, event: &Event) -> Option<Row> {
     Some(match event {
         Event::GroupRebalanced { group, members, reason, .. } => {
             let members = counted(*members, "member");
-            row(format!("Group {group} is rebalanced among {members}: {reason}")).like("rebalance")
+            row(format!("Group {group} rebalanced with {members}: {reason}")).like("rebalance")
         }
         Event::MemberExpired { group, member } => {
-            row(format!("Member {member} of group {group} was silent for too long"))
+            row(format!("The session of member {member} of group {group} expired"))
         }
         Event::LogDirFailed { kind, .. } => {
-            row(format!("A log directory of this broker has failed: {kind}")).grave()
+            row(format!("A log directory of this broker failed: {kind}")).grave()
         }
         Event::SyncedRecordsLost { partition, log_end_offset, synced_end } => {
             let text = format!(
-                "The disk of this broker has lost records of {partition}; they are copied from others"
+                "The disk of this broker lost synced records of {partition}; recovering them from other replicas"
             );
             row(text).costs(format!("offsets {log_end_offset} to {}", synced_end - 1)).grave()
         }
         Event::TornTail { partition, .. } => {
-            row(format!("The end of {partition} was incomplete after a crash, and is cut off"))
+            row(format!("An incomplete write at the end of {partition} was truncated after a crash"))
                 .like("fsync-and-power")
         }
         Event::TransactionTimedOut { transactional_id, .. } => {
-            row(format!("Transaction {transactional_id} was open for too long, and is aborted"))
-                .like("zombie-fencing")
+            row(format!("Transaction {transactional_id} timed out and was aborted")).like("zombie-fencing")
         }
         Event::QuorumLeader { leader: Some(leader), .. } => {
             row(format!("Node {leader} is the active controller")).like("quorum-election")
         }
         Event::QuorumLeader { leader: None, .. } => {
-            row("This node knows no active controller".to_owned()).like("quorum-election")
+            row("No active controller is known to this node".to_owned()).like("quorum-election")
         }
         Event::AccessChange { principal, host, change } => row(format!("{principal} from {host}: {change}")),
         _ => return None,
@@ -335,19 +332,16 @@ pub(super) fn table(page: &mut Page, rows: &[Row]) {
         ]
     };
     page.raw("<div class=\"stack\">");
-    page.table(
-        &["when (UTC)", "what", "concerns", "what it cost", "see the same happen"],
-        rows.iter().map(row),
-    );
+    page.table(&["time (UTC)", "event", "affected", "impact", "simulate"], rows.iter().map(row));
     page.raw("</div>");
 }
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let about = visit.fields.text("about");
-    let lead = "Elections, replicas, brokers, topics and settings of the whole cluster; rebalances, disks and changes by hand as this \
-                broker knows them. Since its last start, the newest first, limited to what your ACLs allow.";
-    let mut page = Page::plain("Time line", lead);
-    page.raw(&forms::search("About", "about", about, ""));
+    let lead = "Events since this broker started, newest first, limited to what your ACLs allow. Elections, ISR changes, brokers, \
+                topics and settings cover the whole cluster; rebalances, disk errors and manual changes cover this broker.";
+    let mut page = Page::plain("Timeline", lead);
+    page.raw(&forms::search("Filter", "about", about, ""));
     table(&mut page, &newest(visit, about, SHOWN_MAX));
     Ok(page)
 }
@@ -366,9 +360,69 @@ mod tests {
     fn a_failover_is_told_with_its_cost() {
         let elected = |from, is_unclean| Happening::LeaderElected { from, to: 1, is_unclean };
         let row = of_moment(&moment(elected(None, false), Some(61_500)));
-        assert_eq!(row.what, "Broker 1 leads 40 partitions again");
-        assert_eq!(row.cost, "nobody could read or write for 1 min 1 s");
+        assert_eq!(row.what, "Broker 1 became leader of 40 partitions");
+        assert_eq!(row.cost, "offline for 1 min 1 s");
         assert!(row.is_about("orders") && row.is_about("broker 1") && !row.is_about("payments"));
         assert!(of_moment(&moment(elected(Some(2), true), None)).is_grave);
+    }
+
+    #[test]
+    fn no_row_shows_debug_output() {
+        use klamm_core::disk::DiskErrorKind;
+        use klamm_core::types::TopicPartition;
+
+        let elected = |from, is_unclean| Happening::LeaderElected { from, to: 1, is_unclean };
+        let mut all = vec![
+            elected(None, false),
+            elected(Some(2), false),
+            elected(Some(2), true),
+            Happening::ReassignmentStarted,
+            Happening::ReassignmentCancelled,
+            Happening::ReplicasChanged,
+            Happening::TopicCreated,
+            Happening::TopicDeleted,
+            Happening::SettingChanged { of: "topic orders".into(), key: "retention.ms".into() },
+            Happening::FeatureChanged { name: "kraft.version".into(), level: 1 },
+        ];
+        let of_brokers = [
+            Happening::BrokerStarted,
+            Happening::BrokerServes,
+            Happening::BrokerFenced,
+            Happening::BrokerStops,
+            Happening::BrokerRemoved,
+            Happening::DirectoryLost,
+            Happening::LeaderLost,
+            Happening::LeftIsr,
+            Happening::JoinedIsr,
+        ];
+        all.extend(of_brokers.map(|happening| happening(3)));
+        let mut rows: Vec<Row> = all.into_iter().map(|what| of_moment(&moment(what, Some(1_500)))).collect();
+        let partition = || TopicPartition { topic: "orders".into(), partition: 3 };
+        let events = [
+            Event::GroupRebalanced {
+                group: "shop".into(),
+                generation: 2,
+                members: 1,
+                reason: "a member joined".into(),
+            },
+            Event::MemberExpired { group: "shop".into(), member: "m1".into() },
+            Event::LogDirFailed { dir: 0, kind: DiskErrorKind::NoSpace },
+            Event::SyncedRecordsLost { partition: partition(), log_end_offset: 4, synced_end: 9 },
+            Event::TornTail { partition: partition(), segment: 0, bytes: 7, log_end_offset: 4 },
+            Event::TransactionTimedOut { transactional_id: "pay".into(), producer_id: 1 },
+            Event::QuorumLeader { leader: Some(1), leader_epoch: 2 },
+            Event::QuorumLeader { leader: None, leader_epoch: 2 },
+        ];
+        rows.extend(events.iter().map(|event| of_event(0, event).expect("a row")));
+        for row in &rows {
+            let text = format!("{} {}", row.what, row.cost);
+            // Variant names are in camel case, and `Some(1)` has a parenthesis directly after a letter.
+            let is_debug = |pair: &[u8]| {
+                pair[0].is_ascii_lowercase() && (pair[1].is_ascii_uppercase() || pair[1] == b'(')
+            };
+            assert!(!text.as_bytes().windows(2).any(is_debug), "{text}");
+            assert!(!text.contains(['{', '[', '"', '_']) && !text.contains("None"), "{text}");
+        }
+        assert!(rows.iter().any(|row| row.what == "Broker 3 was fenced (unreachable or stopped)"));
     }
 }

@@ -31,12 +31,12 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let Ills { without_leader: offline, under_replicated: behind, .. } = Ills::of(topic.partitions.values());
     let title = format!("Topic {}", shown::visible(&name));
     let mut page = match (offline, behind) {
-        (0, 0) => Page::judged(&title, true, "✓ in sync", "Every replica is in sync."),
+        (0, 0) => Page::judged(&title, true, "✓ in sync", "All replicas are in sync."),
         (0, _) => Page::judged(
             &title,
             false,
-            "✗ replicas out of sync",
-            &format!("Concerns {}.", counted(behind as u64, "partition")),
+            "✗ under-replicated",
+            &format!("Affects {}.", counted(behind as u64, "partition")),
         ),
         _ => Page::judged(
             &title,
@@ -48,14 +48,15 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let records: Offset = bounds.values().map(|(start, end)| end - start).sum();
     page.facts(&[
         ("Partitions".to_owned(), topic.partitions.len().to_string()),
-        ("Offsets in use".to_owned(), records.to_string()),
+        ("Offsets in the log".to_owned(), records.to_string()),
         ("Size of all replicas".to_owned(), size(visit, &name)),
         ("Id".to_owned(), topic.topic_id.to_string()),
     ]);
     let at = encoded(&name);
     page.raw(&format!(
-        "<p class=\"actions\"><a href=\"/records?topic={at}\">Look at its records</a><a href=\"/timeline?about={at}\">What has happened to it\
-         </a><a href=\"/topics?like={at}#create-a-topic\">Make one like it</a></p>"
+        "<p class=\"actions\"><a href=\"/records?topic={at}\">Browse records</a><a \
+         href=\"/timeline?about={at}\">Timeline of this topic</a><a \
+         href=\"/topics?like={at}#create-a-topic\">Clone topic</a></p>"
     ));
     page.section("Partitions");
     partitions(&mut page, &name, &topic, &bounds);
@@ -80,7 +81,7 @@ fn partitions(page: &mut Page, name: &Str, topic: &DescribedTopic, bounds: &Boun
             partition.replicas.iter().filter(|id| !partition.isr.contains(id)).copied().collect();
         let leader = match partition.leader {
             Some(leader) => leader.to_string(),
-            None => "<strong class=\"bad\">nobody</strong>".to_owned(),
+            None => "<strong class=\"bad\">none</strong>".to_owned(),
         };
         vec![
             Cell::Html(format!(
@@ -92,13 +93,13 @@ fn partitions(page: &mut Page, name: &Str, topic: &DescribedTopic, bounds: &Boun
             Cell::Text(if missing.is_empty() {
                 "all".to_owned()
             } else {
-                format!("without {}", joined(&missing))
+                format!("missing {}", joined(&missing))
             }),
             shown::number(known.map(|(start, _)| *start)),
             shown::number(known.map(|(_, end)| *end)),
         ]
     });
-    page.table(&["partition", "leader", "replicas", "in sync", "first offset", "next offset"], rows);
+    page.table(&["partition", "leader", "replicas", "ISR", "start offset", "end offset"], rows);
 }
 
 /// Groups that have committed offsets of the topic.
@@ -111,13 +112,13 @@ fn readers(visit: &mut Visit<'_>, page: &mut Page, name: &Str) -> Result<(), Fai
             reading.push(shown::link(&format!("/group?id={}", encoded(group)), group));
         }
     }
-    page.section("Who reads it");
+    page.section("Consumer groups");
     match reading.is_empty() {
-        true => page.paragraph("No group has committed an offset of it."),
+        true => page.paragraph("No group has committed an offset for this topic."),
         false => page.raw(&format!("<p>{}</p>", reading.join(", "))),
     }
     if groups.len() > GROUPS_ASKED_MAX {
-        page.paragraph(&format!("Only the first {GROUPS_ASKED_MAX} groups were asked."));
+        page.paragraph(&format!("Only the first {GROUPS_ASKED_MAX} groups were checked."));
     }
     Ok(())
 }
@@ -126,8 +127,8 @@ fn readers(visit: &mut Visit<'_>, page: &mut Page, name: &Str) -> Result<(), Fai
 fn origin(source: ConfigSource) -> &'static str {
     match source {
         ConfigSource::DynamicTopic => "this topic",
-        ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker => "all topics, set at run time",
-        ConfigSource::StaticBroker => "the broker's file",
+        ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker => "dynamic broker setting",
+        ConfigSource::StaticBroker => "broker configuration file",
         _ => "default",
     }
 }
@@ -138,7 +139,7 @@ fn settings(visit: &mut Visit<'_>, page: &mut Page, name: &Str) -> Result<(), Fa
     let entries = match described {
         Some(Ok(entries)) => entries,
         Some(Err(error)) => {
-            page.paragraph(&format!("They are not shown: {error}"));
+            page.paragraph(&format!("Cannot show the settings: {error}"));
             return Ok(());
         }
         None => Vec::new(),
@@ -154,9 +155,9 @@ fn settings(visit: &mut Visit<'_>, page: &mut Page, name: &Str) -> Result<(), Fa
             Cell::Text(topic_setting_doc(&entry.name).unwrap_or_default().to_owned()),
         ]
     };
-    let headings = ["setting", "value", "set by", "meaning"];
+    let headings = ["setting", "value", "source", "description"];
     if own.is_empty() {
-        page.paragraph("This topic has no settings of its own.");
+        page.paragraph("This topic overrides no settings.");
     } else {
         page.table(&headings, own.iter().map(row));
     }
@@ -167,9 +168,9 @@ fn settings(visit: &mut Visit<'_>, page: &mut Page, name: &Str) -> Result<(), Fa
             .for_each(|entry| names.push_str(&format!("<option value=\"{}\">", escaped(&entry.name))));
         page.raw(&format!("{names}</datalist>"));
         let form = form.hidden("name", name).proposed("Setting", "setting", "settings");
-        page.raw(&form.text("Value; empty takes it back", "value", "").button("Change"));
+        page.raw(&form.text("Value (leave empty to restore the default)", "value", "").button("Change"));
     }
-    page.raw("<details><summary>What holds besides</summary>");
+    page.raw("<details><summary>Default settings</summary>");
     page.table(&headings, others.iter().map(row));
     page.raw("</details>");
     Ok(())
@@ -183,21 +184,24 @@ fn dangers(visit: &Visit<'_>, page: &mut Page, name: &Str, partitions: usize) {
     else {
         return;
     };
-    page.section("What cannot be undone");
+    page.section("Irreversible changes");
     let more = more.text("Partitions", "partitions", &(partitions + 1).to_string());
     page.raw(&more.button("Add partitions"));
-    page.raw("<p class=\"quiet\">Records with the same key may go to another partition from then on.</p>");
-    let typed = "Type the topic's name";
+    page.raw(
+        "<p class=\"quiet\">After this, records with the same key may go to a different \
+         partition.</p>",
+    );
+    let typed = "Type the topic name to confirm";
     page.raw(&empty.needed(typed, "typed", "").danger("Delete all records"));
-    page.raw(&delete.needed(typed, "typed", "").danger("Delete the topic"));
+    page.raw(&delete.needed(typed, "typed", "").danger("Delete topic"));
 }
 
 /// Whoever deletes has typed what.
 fn confirmed(visit: &Visit<'_>) -> Result<Str, Failure> {
     let name = visit.fields.needed("name")?;
     if visit.fields.text("typed") != name {
-        let why = "another name was typed than that of the topic";
-        return Err(Failure::new(Exit::Usage, "nothing is deleted", why));
+        let why = "the confirmation does not match the topic name";
+        return Err(Failure::new(Exit::Usage, "nothing was deleted", why));
     }
     Ok(name.into())
 }
@@ -210,7 +214,10 @@ pub(super) fn set(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let name: Str = visit.fields.needed("name")?.into();
     let (setting, value) = (visit.fields.needed("setting")?, visit.fields.text("value"));
     let (change, sentence) = match value {
-        "" => (ConfigChange::Unset(setting.into()), format!("Took {setting} of topic {name} back.")),
+        "" => (
+            ConfigChange::Unset(setting.into()),
+            format!("Restored the default of {setting} for topic {name}."),
+        ),
         value => (
             ConfigChange::Set(setting.into(), value.into()),
             format!("Set {setting} of topic {name} to {value}."),
@@ -226,7 +233,7 @@ pub(super) fn add_partitions(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     visit.fields.needed("partitions")?;
     let count: i32 = visit.fields.number("partitions")?.unwrap_or_default();
     all_or_failure("cannot add partitions", visit.admin.create_partitions([(name.clone(), count)].into())?)?;
-    Ok(page_of(&name, format!("Topic {name} has {count} partitions.")))
+    Ok(page_of(&name, format!("Topic {name} now has {count} partitions.")))
 }
 
 pub(super) fn empty(visit: &mut Visit<'_>) -> Result<Done, Failure> {

@@ -37,7 +37,8 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
 fn search(page: &mut Page, fields: &Fields) {
     let ticked = if fields.is_set("internal") { " checked" } else { "" };
     let internal = format!(
-        "<label class=\"tick\"><input type=\"checkbox\" name=\"internal\" value=\"1\"{ticked}>with the cluster's own</label>"
+        "<label class=\"tick\"><input type=\"checkbox\" name=\"internal\" \
+         value=\"1\"{ticked}>Show internal topics</label>"
     );
     page.raw(&forms::search("Search", "q", fields.text("q"), &internal));
 }
@@ -57,7 +58,7 @@ fn state(topic: &DescribedTopic) -> String {
     let ills = Ills::of(topic.partitions.values());
     match (ills.without_leader, ills.under_replicated) {
         (0, 0) => "in sync".to_owned(),
-        (0, behind) => format!("{behind} with replicas out of sync"),
+        (0, behind) => format!("{behind} under-replicated"),
         (offline, _) => format!("<strong class=\"bad\">{offline} offline</strong>"),
     }
 }
@@ -75,10 +76,10 @@ fn pager(page: &mut Page, fields: &Fields, first: usize, count: usize) {
     let mut html =
         format!("<p class=\"pager\">{} to {} of {count}", first + 1, (first + LISTED_MAX).min(count));
     if first > 0 {
-        html.push_str(&link(first.saturating_sub(LISTED_MAX), "← before"));
+        html.push_str(&link(first.saturating_sub(LISTED_MAX), "← previous"));
     }
     if first + LISTED_MAX < count {
-        html.push_str(&link(first + LISTED_MAX, "behind →"));
+        html.push_str(&link(first + LISTED_MAX, "next →"));
     }
     page.raw(&format!("{html}</p>"));
 }
@@ -104,10 +105,10 @@ fn create_form(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
     let form = form
         .needed("Name", "name", "")
         .text("Partitions", "partitions", &partitions)
-        .text("Replicas", "replicas", &replicas)
-        .lines("Settings, one NAME=VALUE a line", "settings", &settings);
+        .text("Replication factor", "replicas", &replicas)
+        .lines("Settings (one NAME=VALUE per line)", "settings", &settings);
     page.raw(&form.button("Create"));
-    page.raw("<p class=\"quiet\">An empty field is the cluster's default.</p>");
+    page.raw("<p class=\"quiet\">Leave a field empty to use the cluster's default.</p>");
     Ok(())
 }
 
@@ -127,8 +128,8 @@ fn read_settings(text: &str) -> Result<Vec<(Str, Str)>, Failure> {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().into(), value.trim().into())),
         _ => Err(Failure::new(
             Exit::Usage,
-            "the settings cannot be used",
-            format!("`{line}` is no NAME=VALUE"),
+            "invalid settings",
+            format!("`{line}` is not of the form NAME=VALUE"),
         )),
     };
     lines.map(setting).collect()
@@ -157,6 +158,11 @@ mod tests {
         let read = read_settings("retention.ms = 5\r\n\n cleanup.policy=compact,delete \n").expect("legal");
         let expected = [("retention.ms", "5"), ("cleanup.policy", "compact,delete")];
         assert_eq!(read, expected.map(|(name, value)| (name.into(), value.into())));
-        assert!(read_settings("nonsense").unwrap_err().to_string().contains("`nonsense` is no NAME=VALUE"));
+        assert!(
+            read_settings("nonsense")
+                .unwrap_err()
+                .to_string()
+                .contains("`nonsense` is not of the form NAME=VALUE")
+        );
     }
 }

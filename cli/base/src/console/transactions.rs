@@ -23,7 +23,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             ids.push(listed.transactional_id);
         }
     }
-    page.section("Open now");
+    page.section("Open transactions");
     if ids.is_empty() {
         page.paragraph("No transaction is open.");
     } else {
@@ -39,18 +39,19 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
                 Cell::Html(partitions.join(", ")),
             ]
         });
-        page.table(&["transactional id", "state", "since (UTC)", "ends after", "partitions"], rows);
+        page.table(&["transactional id", "state", "started (UTC)", "timeout", "partitions"], rows);
     }
-    page.section("Hanging");
+    page.section("Hanging transactions");
     if visit.fields.is_set("hanging") {
         hanging_ones(visit, &mut page)?;
     } else {
         page.paragraph(
-            "A transaction hangs if it is open in a partition and no coordinator will end it: readers of committed records stop there. To \
-             find them, every partition is looked at.",
+            "A hanging transaction is open in a partition, but no coordinator will complete it. \
+             It blocks read_committed consumers. The search checks every partition.",
         );
         page.raw(
-            "<form><input type=\"hidden\" name=\"hanging\" value=\"1\"><button>Look for them</button></form>",
+            "<form><input type=\"hidden\" name=\"hanging\" value=\"1\"><button>Find hanging \
+             transactions</button></form>",
         );
     }
     Ok(page)
@@ -61,10 +62,10 @@ fn hanging_ones(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
     let names = topics.iter().flat_map(|(name, topic)| led(name, topic));
     let (open, failure) = hanging::find(visit.admin, None, names.collect(), LATE_MS)?;
     if let Some(failure) = failure {
-        page.paragraph(&format!("Not every partition could be looked at: {failure}"));
+        page.paragraph(&format!("Some partitions could not be checked: {failure}"));
     }
     if open.is_empty() {
-        page.paragraph("None hangs.");
+        page.paragraph("No hanging transactions found.");
         return Ok(());
     }
     let rows = open.iter().map(|(name, state)| {
@@ -82,7 +83,7 @@ fn hanging_ones(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
             Cell::Html(form.unwrap_or_default()),
         ]
     });
-    page.table(&["partition", "producer id", "begins at offset", "silent for", ""], rows);
+    page.table(&["partition", "producer id", "start offset", "idle for", ""], rows);
     Ok(())
 }
 
@@ -97,8 +98,8 @@ pub(super) fn abort(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let Some((_, ProducerState { producer_epoch, coordinator_epoch, .. })) = found else {
         return Err(Failure::new(
             Exit::Failure,
-            "nothing is aborted",
-            "this transaction does not hang any more",
+            "nothing was aborted",
+            "this transaction is no longer hanging",
         ));
     };
     let transaction = HangingTransaction {
