@@ -1,4 +1,4 @@
-# Alert rules for Klamm. Each says what to do; docs/operate/monitoring.md says more. `promtool check rules alerts.yaml`
+# Alert rules for Klamm. Each has an action; see docs/operate/monitoring.md. Validate with `promtool check rules alerts.yaml`
 groups:
   - name: klamm-records
     rules:
@@ -7,34 +7,34 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.topic }}-{{ $labels.partition }} has no leader: nobody can read or write it"
-          action: "Start the brokers that have its replicas; `klamm topic describe {{ $labels.topic }}` names them."
+          summary: "{{ $labels.topic }}-{{ $labels.partition }} is offline: it has no leader"
+          action: "Start the brokers that host its replicas; `klamm topic describe {{ $labels.topic }}` lists them."
       - alert: KlammProducesRefused
         expr: kafka_server_replicamanager_underminisrpartitioncount > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions led by {{ $labels.instance }} take no produce with acks=all"
-          action: "Bring back the brokers that are down. Lowering min.insync.replicas gives up what it promises."
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} are below min.insync.replicas and reject acks=all"
+          action: "Restart the brokers that are down. Lowering min.insync.replicas weakens durability."
       - alert: KlammUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions led by {{ $labels.instance }} lack a replica in sync"
-          action: "See whether a broker is down, or its disk or network is slow: `klamm cluster status`."
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} are under-replicated"
+          action: "Check whether a broker is down, or its disk or network is slow: `klamm cluster status`."
       - alert: KlammUncleanElection
         expr: increase(klamm_events_total{event="unclean_election"}[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A leader was elected that may lack acknowledged records"
+          summary: "Unclean leader election: acknowledged records may be lost"
           action: "The log of {{ $labels.instance }} names the partitions. Compare them with what producers have sent."
       - alert: KlammRecordsLost
         expr: increase(klamm_events_total{event="synced_records_lost"}[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A disk of {{ $labels.instance }} has lost records that it had synced"
-          action: "The replica is copied from others by itself. Replace the disk. The broker's log names the partitions."
+          summary: "A disk of {{ $labels.instance }} has lost synced records"
+          action: "The records are recovered from other replicas automatically. Replace the disk. The broker's log names the partitions."
       - alert: KlammCorruptSegment
         expr: increase(klamm_events_total{event="corrupt_segment"}[1h]) > 0
         labels: {severity: critical}
@@ -48,42 +48,42 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: "Look at its log, and start it again: what was acknowledged is recovered."
+          summary: "{{ $labels.instance }} does not respond"
+          action: "Check its log and restart it. It recovers its logs automatically."
       - alert: KlammNotReady
         expr: klamm_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs and does not serve clients"
-          action: "Ask it what it waits for: `curl http://{{ $labels.instance }}/readyz`."
+          summary: "{{ $labels.instance }} is running but not ready for clients"
+          action: "Get the reason with `curl http://{{ $labels.instance }}/readyz`."
       - alert: KlammNoController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount) < 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Nobody decides about topics, leaders and brokers"
-          action: "A majority of the voters has to run and reach one another: `klamm cluster status`."
+          summary: "No active controller"
+          action: "A majority of the voters must be running and able to reach each other. Check `klamm cluster status`."
       - alert: KlammLogDirectoryFailed
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: {severity: critical}
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed"
-          action: "`klamm cluster log-dirs` names the error. Mend or replace the disk, then start the broker again."
+          action: "`klamm cluster log-dirs` shows the error. Repair or replace the disk, then restart the broker."
       - alert: KlammLogicBusy
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The logic of {{ $labels.instance }} has hardly any time left"
-          action: "Give partitions it leads to other brokers, or have clients send larger batches."
+          summary: "The request thread on {{ $labels.instance }} is over 90% busy"
+          action: "Move partition leaders to other brokers, or configure clients to send larger batches."
       - alert: KlammSyncsSlow
         expr: kafka_log_logflushstats_logflushrateandtimems{quantile="0.99"} > 500
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs of {{ $labels.instance }} take {{ $value }} ms"
-          action: "Produces wait for them. See what else uses the disk, and how full it is."
+          summary: "Log syncs on {{ $labels.instance }} take {{ $value }} ms (99th percentile)"
+          action: "Produce requests wait for syncs. Check the disk's other load and its free space."
   - name: klamm-groups
     rules:
       - alert: KlammGroupFallsBehind
@@ -93,8 +93,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} has {{ $value }} records of {{ $labels.topic }} left, and more all the time"
-          action: "Add members, up to one for each partition, or see what holds them up: `klamm group describe {{ $labels.consumergroup }}`."
+          summary: "Consumer lag of {{ $labels.consumergroup }} on {{ $labels.topic }} is {{ $value }} and growing"
+          action: "Add consumers, up to one per partition, or find the slow ones with `klamm group describe {{ $labels.consumergroup }}`."
       - alert: KlammGroupEmpty
         expr: >-
           sum by (consumergroup) (kafka_consumergroup_members) == 0
@@ -102,5 +102,5 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: "Nobody is in {{ $labels.consumergroup }}, which has records left to read"
-          action: "Start its members, or delete it: `klamm group delete {{ $labels.consumergroup }}`."
+          summary: "Group {{ $labels.consumergroup }} has consumer lag but no members"
+          action: "Start its consumers, or delete the group with `klamm group delete {{ $labels.consumergroup }}`."

@@ -38,7 +38,8 @@ const ATTRIBUTES: [(&str, Pick<Histogram>); 4] = [
 pub(super) fn write(text: &mut Text, reading: &Reading, recent: &Recent, names: &[Labels]) {
     traffic(text, recent);
     requests(text, recent);
-    let help = "Inputs that wait for the logic thread. Responses have no shared queue: they go straight to their connection.";
+    let help = "Inputs queued for the request thread. Responses have no shared queue: they go directly \
+         to their connection.";
     let mut family = text.family("kafka_network_RequestChannel_Value", Gauge, help);
     for (name, size) in [("RequestQueueSize", reading.queued), ("ResponseQueueSize", 0)] {
         family.add(&Labels::new(&[("name", &name)]), size);
@@ -46,18 +47,18 @@ pub(super) fn write(text: &mut Text, reading: &Reading, recent: &Recent, names: 
     let syncs = recent.now.syncs.since(&recent.before.syncs);
     let label = Labels::new(&[("name", &"LogFlushRateAndTimeMs")]);
     let rate = recent.rate(recent.now.syncs.count(), recent.before.syncs.count());
-    text.family("kafka_log_LogFlushStats_OneMinuteRate", Gauge, "Syncs per second.").add(&label, rate);
+    text.family("kafka_log_LogFlushStats_OneMinuteRate", Gauge, "Log syncs per second.").add(&label, rate);
     for (attribute, pick) in ATTRIBUTES {
         let name = format!("kafka_log_LogFlushStats_{attribute}");
-        text.family(&name, Gauge, "Milliseconds that a sync has taken.").add(&label, ms(pick(&syncs)));
+        text.family(&name, Gauge, "Log sync time in milliseconds.").add(&label, ms(pick(&syncs)));
     }
-    let mut family = text.family("kafka_log_Log_Value", Gauge, "Bytes of a replica's log.");
+    let mut family = text.family("kafka_log_Log_Value", Gauge, "Size of a replica's log in bytes.");
     let mut sizes = family.with("name", "Size");
     for (partition, labels) in reading.partitions.iter().zip(names) {
         sizes.count(labels, partition.size_bytes);
     }
     if let Some(process) = &reading.process {
-        let help = "How much of the time the logic has nothing to do, from 0 to 1.";
+        let help = "Fraction of time that the request thread is idle, from 0 to 1.";
         let idle = recent.idle(|sample| sample.busy.0, process.logic.1);
         text.family("kafka_server_KafkaRequestHandlerPool_OneMinuteRate", Gauge, help)
             .add(&Labels::new(&[("name", &"RequestHandlerAvgIdlePercent")]), idle);
@@ -65,7 +66,8 @@ pub(super) fn write(text: &mut Text, reading: &Reading, recent: &Recent, names: 
 }
 
 fn traffic(text: &mut Text, recent: &Recent) {
-    let help = "How much per second, in the last minute or two. Without a topic, of all of them.";
+    let help = "Rate per second over the last one to two minutes. Without a topic label, the total of \
+         all topics.";
     let mut family = text.family("kafka_server_BrokerTopicMetrics_OneMinuteRate", Gauge, help);
     let name = |topic| Labels::new(&[("topic", topic)]);
     let topics: Vec<_> = recent
@@ -101,13 +103,13 @@ fn requests(text: &mut Text, recent: &Recent) {
             (name, since)
         })
         .collect();
-    let help = "Requests per second, in the last minute or two.";
+    let help = "Requests per second over the last one to two minutes.";
     let mut family = text.family("kafka_network_RequestMetrics_OneMinuteRate", Gauge, help);
     for (request, times) in &lately {
         let rate = times.total.count() as f64 / recent.seconds();
         family.add(&Labels::new(&[("name", &"RequestsPerSec"), ("request", request)]), rate);
     }
-    let help = "Milliseconds that requests have taken. From the beginning to the answer, all is local.";
+    let help = "Request time in milliseconds. All time until the response counts as local time.";
     for (attribute, pick) in ATTRIBUTES {
         let name = format!("kafka_network_RequestMetrics_{attribute}");
         let mut family = text.family(&name, Gauge, help);

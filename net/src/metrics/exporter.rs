@@ -32,13 +32,13 @@ pub(super) fn write(text: &mut Text, reading: &Reading, names: &[Labels]) {
 
 fn brokers(text: &mut Text, Reading { node, .. }: &Reading) {
     if let Some(cluster) = &node.cluster {
-        let help = "Brokers that serve, as the active controller knows them.";
+        let help = "Number of online brokers, according to the active controller.";
         text.one("kafka_brokers", Gauge, help, cluster.active_brokers);
     }
     if let Some(address) = &node.address {
         let address = address.to_string();
         let labels = Labels::new(&[("id", &node.node_id), ("address", &address.as_str())]);
-        text.family("kafka_broker_info", Gauge, "Where clients find this broker.").add(&labels, 1);
+        text.family("kafka_broker_info", Gauge, "Advertised address of this broker.").add(&labels, 1);
     }
 }
 
@@ -77,28 +77,26 @@ fn topics(text: &mut Text, reading: &Reading, names: &[Labels]) {
     }));
     let mut family = text.family("kafka_topic_partitions", Gauge, "Number of partitions of a topic.");
     counts.iter().for_each(|(labels, count)| family.count(labels, *count));
-    let mut family = text.family(
-        "kafka_topic_partition_current_offset",
-        Gauge,
-        "The offset that the next record gets, as far as records are committed.",
-    );
+    let mut family =
+        text.family("kafka_topic_partition_current_offset", Gauge, "High watermark of a partition.");
     let known = || told.iter().filter_map(|told| Some((told.labels, told.offsets?)));
     known().for_each(|(labels, offsets)| family.count(labels, offsets.end));
-    let help = "The offset of the oldest record that can be read.";
+    let help = "Log start offset of a partition.";
     let mut family = text.family("kafka_topic_partition_oldest_offset", Gauge, help);
     known().for_each(|(labels, offsets)| family.count(labels, offsets.start));
-    let help = "The broker that leads a partition; -1 for none.";
+    let help = "Broker id of a partition's leader; -1 for none.";
     let mut family = text.family("kafka_topic_partition_leader", Gauge, help);
     told.iter().for_each(|told| family.count(told.labels, told.leader));
-    let help = "1 if a partition is led by the first of its replicas.";
+    let help = "1 if a partition's leader is its preferred replica.";
     let mut family = text.family("kafka_topic_partition_leader_is_preferred", Gauge, help);
     told.iter().for_each(|told| family.count(told.labels, u8::from(told.is_preferred)));
-    let mut family = text.family("kafka_topic_partition_replicas", Gauge, "Replicas of a partition.");
+    let mut family =
+        text.family("kafka_topic_partition_replicas", Gauge, "Number of replicas of a partition.");
     told.iter().for_each(|told| family.count(told.labels, told.replicas));
-    let help = "Replicas of a partition that are in sync.";
+    let help = "Number of in-sync replicas of a partition.";
     let mut family = text.family("kafka_topic_partition_in_sync_replica", Gauge, help);
     told.iter().for_each(|told| family.count(told.labels, told.in_sync));
-    let help = "1 if a replica of a partition is not in sync, or the partition has no leader.";
+    let help = "1 if a partition is under-replicated or has no leader.";
     let mut family = text.family("kafka_topic_partition_under_replicated_partition", Gauge, help);
     let lacks = |told: &Told<'_>| told.in_sync < told.replicas || told.leader < 0;
     told.iter().for_each(|told| family.count(told.labels, u8::from(lacks(told))));
@@ -133,7 +131,7 @@ fn groups(text: &mut Text, reading: &Reading) {
     }
     // The state of a share group is spread over several shards. Here, too, partitions of a topic follow one another.
     told[others..].sort_by_key(|it| (it.group, it.topic, it.partition));
-    let help = "Members of a group.";
+    let help = "Number of members of a group.";
     let mut family = text.family("kafka_consumergroup_members", Gauge, help);
     for Followed { figures, .. } in &reading.groups {
         family.count(&Labels::new(&[("consumergroup", &figures.place.group)]), figures.members);
@@ -144,12 +142,12 @@ fn groups(text: &mut Text, reading: &Reading) {
             Labels::new(&[("consumergroup", it.group), ("topic", it.topic), ("partition", &it.partition)])
         })
         .collect();
-    let help = "The offset that a group has committed, or a share group has done everything below of; -1 for none yet.";
+    let help = "Committed offset of a group, or start offset of a share group; -1 for none.";
     let mut family = text.family("kafka_consumergroup_current_offset", Gauge, help);
     for (it, labels) in told.iter().zip(&labels) {
         family.count(labels, it.committed.unwrap_or(-1));
     }
-    let help = "Records that a group has still to read. Before its first commit, all that there are.";
+    let help = "Consumer lag of a group in a partition. Before the first commit, all records count.";
     let mut family = text.family("kafka_consumergroup_lag", Gauge, help);
     for (lag, labels) in told.iter().zip(&labels).filter_map(|(it, labels)| Some((it.lag?, labels))) {
         family.count(labels, lag);
@@ -161,10 +159,10 @@ fn groups(text: &mut Text, reading: &Reading) {
         (Labels::new(&[("consumergroup", topic[0].group), ("topic", topic[0].topic)]), (committed, lag))
     };
     let sums: Vec<(Labels, (i64, i64))> = told.chunk_by(same).map(sum).collect();
-    let help = "Sum of what a group has committed in the partitions of a topic.";
+    let help = "Sum of a group's committed offsets over the partitions of a topic.";
     let mut family = text.family("kafka_consumergroup_current_offset_sum", Gauge, help);
     sums.iter().for_each(|(labels, (committed, _))| family.count(labels, *committed));
-    let help = "Records of a topic that a group has still to read.";
+    let help = "Consumer lag of a group, summed over the partitions of a topic.";
     let mut family = text.family("kafka_consumergroup_lag_sum", Gauge, help);
     sums.iter().for_each(|(labels, (_, lag))| family.count(labels, *lag));
 }

@@ -14,20 +14,20 @@ use super::text::{Labels, Text};
 pub(super) fn write(text: &mut Text, reading: &Reading) {
     let node = &reading.node;
     let version = env!("CARGO_PKG_VERSION");
-    text.family("klamm_build_info", Gauge, "1 with the version that runs.")
+    text.family("klamm_build_info", Gauge, "Always 1; the label is the running version.")
         .add(&Labels::new(&[("version", &version), ("node_id", &node.node_id)]), 1);
-    let help = "1 if clients are served; /readyz says what is waited for else.";
+    let help = "1 if the node is ready for clients; otherwise /readyz gives the reason.";
     text.one("klamm_ready", Gauge, help, u8::from(node.unready.is_none()));
     let unsynced =
         reading.partitions.iter().map(|it| (it.log_end_offset - it.synced_end).max(0)).sum::<i64>();
-    let help = "Records in the logs of this node that a power loss would take from it.";
+    let help = "Records on this node that are not synced yet, and that a power loss would erase.";
     text.one("klamm_log_unsynced_records", Gauge, help, unsynced);
-    let help = "How often something has happened here that is rare, or ought to be.";
+    let help = "Number of notable events on this node, by type.";
     let mut family = text.family("klamm_events_total", Counter, help);
     for (event, count) in EVENTS.iter().zip(reading.events) {
         family.add(&Labels::new(&[("event", event)]), count);
     }
-    let help = "1 with the kind of a group that is coordinated here.";
+    let help = "Always 1; the labels describe a group that this broker coordinates.";
     let mut family = text.family("klamm_group_info", Gauge, help);
     for Followed { figures, .. } in &reading.groups {
         let labels = Labels::new(&[("consumergroup", &figures.place.group), ("kind", &figures.kind.name())]);
@@ -76,19 +76,19 @@ pub(super) fn count_of(reading: &Reading, event: &str) -> u64 {
 
 fn process(text: &mut Text, reading: &Reading) {
     let Some(process) = &reading.process else { return };
-    let help = "Processor time of this process, in seconds.";
+    let help = "CPU time of this process, in seconds.";
     text.one("process_cpu_seconds_total", Counter, help, process.cpu_seconds);
     for (name, help, value) in [
-        ("process_resident_memory_bytes", "Memory that this process takes.", process.resident_bytes),
-        ("process_virtual_memory_bytes", "Memory that it has addresses for.", process.virtual_bytes),
-        ("process_open_fds", "Files and sockets that are open.", process.open_files),
+        ("process_resident_memory_bytes", "Resident memory size in bytes.", process.resident_bytes),
+        ("process_virtual_memory_bytes", "Virtual memory size in bytes.", process.virtual_bytes),
+        ("process_open_fds", "Number of open file descriptors.", process.open_files),
     ] {
         text.one(name, Gauge, help, value);
     }
     if let Some(max) = process.open_files_max {
-        text.one("process_max_fds", Gauge, "How many may be open.", max);
+        text.one("process_max_fds", Gauge, "Maximum number of open file descriptors.", max);
     }
-    let help = "When this process has started, in seconds since 1970.";
+    let help = "Start time of this process, in seconds since the Unix epoch.";
     text.one("process_start_time_seconds", Gauge, help, process.start_seconds);
 }
 
@@ -96,11 +96,10 @@ fn process(text: &mut Text, reading: &Reading) {
 pub(super) fn write_judgements(text: &mut Text, commits: &Commits, now_ms: i64) {
     let groups = commits.0.iter().map(|(name, group)| (Labels::new(&[("consumer_group", name)]), group));
     let groups: Vec<_> = groups.collect();
-    let help =
-        "How a group keeps up: 1 OK, 2 WARN (it falls behind), 3 ERR (it has stopped, stalled or gone back).";
+    let help = "Status of a group: 1 OK, 2 WARN (lag is growing), 3 ERR (stopped, stalled or rewound).";
     let mut family = text.family("burrow_kafka_consumer_status", Gauge, help);
     groups.iter().for_each(|(labels, group)| family.count(labels, burrow::status(group, now_ms) as u8));
-    let help = "Records that a group has still to read.";
+    let help = "Consumer lag of a group.";
     let mut family = text.family("burrow_kafka_consumer_lag_total", Gauge, help);
     let lag = |group: &burrow::Group| group.values().map(|it| it.lag).sum::<i64>();
     groups.iter().for_each(|(labels, group)| family.count(labels, lag(group)));

@@ -29,21 +29,23 @@ type OfLeader = (&'static str, &'static str, fn(&PartitionFigures, LeaderFigures
 type OfLog = (&'static str, &'static str, fn(&PartitionFigures) -> i64);
 
 const OF_LEADER: [OfLeader; 5] = [
-    ("replicascount", "Replicas of a partition that is led here.", |_, led| led.replicas),
-    ("insyncreplicascount", "Those that are in sync.", |_, led| led.in_sync),
-    ("underreplicated", "1 if a replica is not in sync.", |_, led| usize::from(led.is_under_replicated())),
-    ("atminisr", "1 if no more replicas are in sync than acks=all needs.", |_, led| {
-        usize::from(led.is_at_min_isr())
+    ("replicascount", "Number of replicas of a partition that this broker leads.", |_, led| led.replicas),
+    ("insyncreplicascount", "Number of in-sync replicas of a partition that this broker leads.", |_, led| {
+        led.in_sync
     }),
-    ("underminisr", "1 if fewer replicas are in sync than acks=all needs.", |_, led| {
+    ("underreplicated", "1 if the partition is under-replicated.", |_, led| {
+        usize::from(led.is_under_replicated())
+    }),
+    ("atminisr", "1 if the ISR size equals min.insync.replicas.", |_, led| usize::from(led.is_at_min_isr())),
+    ("underminisr", "1 if the ISR is smaller than min.insync.replicas.", |_, led| {
         usize::from(led.is_under_min_isr())
     }),
 ];
 
 const OF_LOG: [OfLog; 3] = [
-    ("size", "Bytes of a replica's log.", |it| i64::try_from(it.size_bytes).unwrap_or(i64::MAX)),
-    ("logstartoffset", "First offset that can be read.", |it| it.log_start_offset),
-    ("logendoffset", "The offset that the next record gets.", |it| it.log_end_offset),
+    ("size", "Size of a replica's log in bytes.", |it| i64::try_from(it.size_bytes).unwrap_or(i64::MAX)),
+    ("logstartoffset", "Log start offset.", |it| it.log_start_offset),
+    ("logendoffset", "Log end offset.", |it| it.log_end_offset),
 ];
 
 fn partitions(text: &mut Text, reading: &Reading, names: &[Labels]) {
@@ -54,7 +56,7 @@ fn partitions(text: &mut Text, reading: &Reading, names: &[Labels]) {
         let mut family = text.family(&name, Gauge, help);
         led.iter().for_each(|(labels, it, led)| family.count(labels, value(it, *led)));
     }
-    let help = "Committed records behind the beginning of an open transaction.";
+    let help = "Records between the last stable offset and the high watermark.";
     let mut family = text.family("kafka_cluster_partition_laststableoffsetlag", Gauge, help);
     led.iter().for_each(|(labels, it, _)| family.count(labels, it.high_watermark - it.last_stable_offset));
     for (name, help, value) in OF_LOG {
@@ -71,45 +73,43 @@ fn replica_manager(text: &mut Text, reading: &Reading, recent: &Recent) {
     let replicas = held + reading.node.offline_replicas;
     for (name, help, value) in [
         ("leadercount", "Partitions that this broker leads.", led().count()),
-        ("partitioncount", "Replicas that this broker has.", replicas),
+        ("partitioncount", "Replicas on this broker.", replicas),
         (
             "underreplicatedpartitions",
-            "Partitions led here of which a replica is not in sync.",
+            "Under-replicated partitions that this broker leads.",
             led().filter(LeaderFigures::is_under_replicated).count(),
         ),
         (
             "underminisrpartitioncount",
-            "Partitions led here that take no produce with acks=all: too few replicas are in sync.",
+            "Partitions led by this broker whose ISR is below min.insync.replicas, and which \
+             reject acks=all.",
             led().filter(LeaderFigures::is_under_min_isr).count(),
         ),
         (
             "atminisrpartitioncount",
-            "Partitions led here that take no produce with acks=all once another replica is gone.",
+            "Partitions led by this broker whose ISR size equals min.insync.replicas.",
             led().filter(LeaderFigures::is_at_min_isr).count(),
         ),
-        ("offlinereplicacount", "Replicas whose directory has failed.", reading.node.offline_replicas),
+        ("offlinereplicacount", "Replicas in offline log directories.", reading.node.offline_replicas),
     ] {
         text.one(&format!("kafka_server_replicamanager_{name}"), Gauge, help, value);
     }
     for (name, help, value) in [
-        ("isrexpands", "How often a follower of a partition led here has come into sync.", isr_expands),
-        ("isrshrinks", "How often one has fallen behind.", isr_shrinks),
-        (
-            "failedisrupdates",
-            "Changes of who is in sync that the controller has refused.",
-            failed_isr_updates,
-        ),
+        ("isrexpands", "ISR expansions of partitions that this broker leads.", isr_expands),
+        ("isrshrinks", "ISR shrinks of partitions that this broker leads.", isr_shrinks),
+        ("failedisrupdates", "ISR updates that the controller rejected.", failed_isr_updates),
     ] {
         text.one(&format!("kafka_server_replicamanager_{name}_total"), Counter, help, value);
     }
     text.one(
         "kafka_log_logmanager_offlinelogdirectorycount",
         Gauge,
-        "Log directories that have failed.",
+        "Offline log directories.",
         reading.node.offline_directories,
     );
     let delayed = reading.node.delayed;
-    let help = "Requests that wait: produces for replicas or the disk, fetches for records.";
+    let help = "Delayed requests: produce requests waiting for replicas or the disk, fetch requests \
+         waiting for records.";
     let mut family = text.family("kafka_server_delayedoperationpurgatory_purgatorysize", Gauge, help);
     for (name, count) in
         [("Produce", delayed.produces), ("Fetch", delayed.fetches), ("Other", delayed.others)]
@@ -121,29 +121,42 @@ fn replica_manager(text: &mut Text, reading: &Reading, recent: &Recent) {
 fn controller(text: &mut Text, reading: &Reading) {
     let cluster = reading.node.cluster;
     for (name, help, value) in [
-        ("activecontrollercount", "1 at the active controller.", usize::from(cluster.is_some())),
+        ("activecontrollercount", "1 on the active controller.", usize::from(cluster.is_some())),
         (
             "offlinepartitionscount",
-            "Partitions without a leader. As all that follows, 0 where the active controller is not.",
+            "Partitions without a leader; 0 except on the active controller.",
             reading.cluster.leaderless().count(),
         ),
-        ("globaltopiccount", "Topics of the cluster.", cluster.unwrap_or_default().topics),
-        ("globalpartitioncount", "Partitions of the cluster.", reading.cluster.count),
+        (
+            "globaltopiccount",
+            "Topics in the cluster; 0 except on the active controller.",
+            cluster.unwrap_or_default().topics,
+        ),
+        (
+            "globalpartitioncount",
+            "Partitions in the cluster; 0 except on the active controller.",
+            reading.cluster.count,
+        ),
         (
             "preferredreplicaimbalancecount",
-            "Partitions that are led by another replica than their first.",
+            "Partitions whose leader is not the preferred replica; 0 except on the active \
+             controller.",
             reading.cluster.imbalanced,
         ),
-        ("activebrokercount", "Brokers that serve.", cluster.unwrap_or_default().active_brokers),
+        (
+            "activebrokercount",
+            "Online brokers; 0 except on the active controller.",
+            cluster.unwrap_or_default().active_brokers,
+        ),
         (
             "fencedbrokercount",
-            "Brokers that are registered and do not serve.",
+            "Fenced brokers; 0 except on the active controller.",
             cluster.unwrap_or_default().fenced_brokers,
         ),
     ] {
         text.one(&format!("kafka_controller_kafkacontroller_{name}"), Gauge, help, value);
     }
-    let help = "Leaders that this controller has chosen although they may lack records.";
+    let help = "Unclean leader elections by this controller.";
     let unclean = super::own::count_of(reading, "unclean_election");
     text.one("kafka_controller_controllerstats_uncleanleaderelections_total", Counter, help, unclean);
 }
@@ -152,15 +165,17 @@ fn controller(text: &mut Text, reading: &Reading) {
 type OfTopic = (&'static str, &'static str, fn(&Traffic) -> u64);
 
 const OF_TOPIC: [OfTopic; 9] = [
-    ("messagesin", "Records that producers have sent here.", |it| it.records_in),
-    ("bytesin", "Bytes of the batches that producers have sent here.", |it| it.bytes_in),
-    ("bytesout", "Bytes that consumers were given.", |it| it.bytes_out),
-    ("replicationbytesin", "Bytes that were copied from leaders.", |it| it.replicated_in),
-    ("replicationbytesout", "Bytes that followers were given.", |it| it.replicated_out),
-    ("totalproducerequests", "Batches that producers have sent, one for each partition.", |it| it.produces),
-    ("failedproducerequests", "Those that were refused.", |it| it.failed_produces),
-    ("totalfetchrequests", "How often a partition was read for somebody.", |it| it.fetches),
-    ("failedfetchrequests", "Reads that have ended in an error.", |it| it.failed_fetches),
+    ("messagesin", "Records received from producers.", |it| it.records_in),
+    ("bytesin", "Bytes received from producers.", |it| it.bytes_in),
+    ("bytesout", "Bytes sent to consumers.", |it| it.bytes_out),
+    ("replicationbytesin", "Bytes replicated from leaders.", |it| it.replicated_in),
+    ("replicationbytesout", "Bytes replicated to followers.", |it| it.replicated_out),
+    ("totalproducerequests", "Produce requests, counted once per partition.", |it| it.produces),
+    ("failedproducerequests", "Failed produce requests, counted once per partition.", |it| {
+        it.failed_produces
+    }),
+    ("totalfetchrequests", "Fetch requests, counted once per partition.", |it| it.fetches),
+    ("failedfetchrequests", "Failed fetch requests, counted once per partition.", |it| it.failed_fetches),
 ];
 
 fn traffic(text: &mut Text, recent: &Recent) {
@@ -186,7 +201,7 @@ pub(super) fn name_of(kind: RequestKind) -> &'static str {
 fn requests(text: &mut Text, reading: &Reading, recent: &Recent) {
     let kinds: Vec<_> =
         reading.node.requests.iter().map(|(kind, times)| (name_of(*kind), *kind, times)).collect();
-    let help = "Requests that were answered.";
+    let help = "Completed requests.";
     let mut family = text.family("kafka_network_requestmetrics_requests_total", Counter, help);
     for (name, _, times) in &kinds {
         family.add(&Labels::new(&[("request", name)]), times.total.count());
@@ -194,12 +209,13 @@ fn requests(text: &mut Text, reading: &Reading, recent: &Recent) {
     for (family_name, help, pick) in [
         (
             "kafka_network_requestmetrics_totaltimems",
-            "Milliseconds from a request's arrival to its answer, in the last minute or two; long polls wait on purpose.",
+            "Total request time in milliseconds over the last one to two minutes, including the \
+             wait of long polls.",
             (|times| &times.total) as fn(&RequestTimes) -> &Histogram,
         ),
         (
             "kafka_network_requestmetrics_requestqueuetimems",
-            "Milliseconds from a request's arrival until it was begun, in the last minute or two.",
+            "Request queue time in milliseconds over the last one to two minutes.",
             |times| &times.queued,
         ),
     ] {
@@ -218,7 +234,7 @@ fn requests(text: &mut Text, reading: &Reading, recent: &Recent) {
             }
         }
         let count = format!("{family_name}_count");
-        let mut family = text.family(&count, Counter, "How many there were.");
+        let mut family = text.family(&count, Counter, "Number of requests.");
         for (name, _, times) in &kinds {
             family.add(&Labels::new(&[("request", name)]), pick(times).count());
         }
@@ -232,27 +248,23 @@ pub(super) fn ms(ns: u64) -> f64 {
 
 fn quorum(text: &mut Text, reading: &Reading, recent: &Recent) {
     let quorum = &reading.node.quorum;
-    let help = "1 with what this node is in the metadata quorum.";
+    let help = "Always 1; the label is this node's state in the controller quorum.";
     text.family("kafka_server_raftmetrics_current_state", Gauge, help)
         .add(&Labels::new(&[("current_state", &quorum.state)]), 1);
     for (name, help, value) in [
-        (
-            "current_leader",
-            "Who leads the metadata quorum; -1 for nobody known.",
-            quorum.leader.unwrap_or(-1),
-        ),
+        ("current_leader", "Node id of the quorum leader; -1 if unknown.", quorum.leader.unwrap_or(-1)),
         (
             "current_vote",
-            "Whom this node has elected in the epoch; -1 for nobody.",
+            "Node id that this node voted for in the current epoch; -1 for none.",
             quorum.voted.unwrap_or(-1),
         ),
-        ("current_epoch", "The epoch of the metadata quorum.", quorum.epoch),
+        ("current_epoch", "Current epoch of the controller quorum.", quorum.epoch),
     ] {
         text.one(&format!("kafka_server_raftmetrics_{name}"), Gauge, help, value);
     }
     for (name, help, value) in [
-        ("high_watermark", "Records of the metadata log that are committed.", quorum.high_watermark),
-        ("log_end_offset", "Where the metadata log ends here.", quorum.log_end_offset),
+        ("high_watermark", "High watermark of the metadata log.", quorum.high_watermark),
+        ("log_end_offset", "Log end offset of the metadata log on this node.", quorum.log_end_offset),
     ] {
         text.one(&format!("kafka_server_raftmetrics_{name}"), Gauge, help, value);
     }
@@ -262,46 +274,50 @@ fn quorum(text: &mut Text, reading: &Reading, recent: &Recent) {
     for (name, help, value) in [
         (
             "append_records_rate",
-            "Metadata records per second that this node has written as the leader.",
+            "Metadata records per second that this node appended as the leader.",
             if leads { new } else { 0.0 },
         ),
         (
             "fetch_records_rate",
-            "Metadata records per second that this node has copied from the leader.",
+            "Metadata records per second that this node fetched from the leader.",
             if leads { 0.0 } else { new },
         ),
         (
             "commit_latency_avg",
-            "Milliseconds until a metadata record was committed, on average, at the leader.",
+            "Average commit latency of metadata records on the leader, in milliseconds.",
             ms(commits.mean_ns()),
         ),
-        ("commit_latency_max", "The longest of them.", ms(commits.max_ns())),
+        (
+            "commit_latency_max",
+            "Maximum commit latency of metadata records on the leader, in milliseconds.",
+            ms(commits.max_ns()),
+        ),
     ] {
         text.one(&format!("kafka_server_raftmetrics_{name}"), Gauge, help, value);
     }
     let [requests, responses, bytes_out, bytes_in] = reading.quorum_channel;
     for (name, help, value) in [
-        ("request", "Requests to other nodes of the metadata quorum.", requests),
-        ("response", "Their answers.", responses),
-        ("outgoing_byte", "Bytes of the requests.", bytes_out),
-        ("incoming_byte", "Bytes of the answers.", bytes_in),
+        ("request", "Requests sent to other nodes of the controller quorum.", requests),
+        ("response", "Responses received from other nodes of the controller quorum.", responses),
+        ("outgoing_byte", "Bytes of quorum requests sent.", bytes_out),
+        ("incoming_byte", "Bytes of quorum responses received.", bytes_in),
     ] {
         text.one(&format!("kafka_server_raftchannelmetrics_{name}_total"), Counter, help, value);
     }
     let behind = (quorum.high_watermark - quorum.applied_end).max(0);
-    let help = "Committed metadata records that this node has not taken in.";
+    let help = "Committed metadata records that this node has not applied yet.";
     text.one("kafka_server_brokermetadatametrics_last_applied_record_lag", Gauge, help, behind);
 }
 
 fn machine(text: &mut Text, reading: &Reading, recent: &Recent) {
     let syncs = recent.now.syncs.since(&recent.before.syncs);
-    let help = "Milliseconds that a sync of a log has taken, in the last minute or two.";
+    let help = "Log sync time in milliseconds over the last one to two minutes.";
     let mut family = text.family("kafka_log_logflushstats_logflushrateandtimems", Gauge, help);
     for (thousandths, quantile) in QUANTILES {
         family.add(&Labels::new(&[("quantile", &quantile)]), ms(syncs.quantile_ns(thousandths)));
     }
     let count = recent.now.syncs.count();
-    text.one("kafka_log_logflushstats_logflushrateandtimems_count", Counter, "Syncs of logs.", count);
+    text.one("kafka_log_logflushstats_logflushrateandtimems_count", Counter, "Number of log syncs.", count);
     let help = "Open connections of a listener.";
     let mut family = text.family("kafka_server_socket_server_metrics_connection_count", Gauge, help);
     for (listener, open) in &reading.connections {
@@ -311,19 +327,19 @@ fn machine(text: &mut Text, reading: &Reading, recent: &Recent) {
     text.one(
         "kafka_network_socketserver_networkprocessoravgidle_percent",
         Gauge,
-        "How much of the time the threads of the network have nothing to do, from 0 to 1.",
+        "Fraction of time that the network threads are idle, from 0 to 1.",
         recent.idle(|sample| sample.busy.1, process.network.1),
     );
     text.one(
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
         Gauge,
-        "How much of the time the logic has nothing to do, from 0 to 1. It has one thread.",
+        "Fraction of time that the single request thread is idle, from 0 to 1.",
         recent.idle(|sample| sample.busy.0, process.logic.1),
     );
     if let Some((read, written)) = process.disk {
         let name = "kafka_server_kafkaserver_linux_disk_read_bytes";
-        text.one(name, Counter, "Bytes that this process has had read from disks.", read);
+        text.one(name, Counter, "Bytes that this process has read from disk.", read);
         let name = "kafka_server_kafkaserver_linux_disk_write_bytes";
-        text.one(name, Counter, "Bytes that this process has had written to disks.", written);
+        text.one(name, Counter, "Bytes that this process has written to disk.", written);
     }
 }
