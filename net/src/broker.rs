@@ -75,7 +75,8 @@ impl<P: Platform> BrokerConnection<P> {
     /// something else.
     pub async fn receive(&mut self) -> io::Result<(i32, Response)> {
         let frame = self.receive_frame().await?;
-        let sent = self.sent.pop_front().ok_or_else(|| broken("a response that nobody asked for"))?;
+        let sent =
+            self.sent.pop_front().ok_or_else(|| broken("unexpected response: no request is in flight"))?;
         decode(frame, sent)
     }
 
@@ -109,7 +110,7 @@ fn decode(frame: Bytes, sent: Sent) -> io::Result<(i32, Response)> {
     let (correlation_id, response) = frames::decode(frame, sent.api_key, sent.api_version).map_err(broken)?;
     if correlation_id != sent.correlation_id {
         return Err(broken(format!(
-            "correlation id {correlation_id} in the place of {}",
+            "correlation id {correlation_id} does not match the expected {}",
             sent.correlation_id
         )));
     }

@@ -55,8 +55,8 @@ pub struct Peer {
 /// So often in a row a peer has to serve nothing before that is taken for its last word: one that stops looks the same, once.
 const UNSERVED_MAX: u32 = 3;
 /// What it means that a peer says which requests it knows, and ends with the first of them.
-const WANTS_LOGIN: &str = "it serves nobody who has not logged in: connect with security.protocol=SASL_SSL or SASL_PLAINTEXT, and \
-                           with sasl.mechanism and sasl.jaas.config";
+const WANTS_LOGIN: &str = "it requires SASL authentication: set security.protocol=SASL_SSL or SASL_PLAINTEXT, \
+     sasl.mechanism and sasl.jaas.config";
 
 /// What is known of a peer, and what it has still to answer.
 #[derive(Debug, Default)]
@@ -372,7 +372,7 @@ impl<P: Platform, M: ClientMachine> Driver<P, M> {
         let is_silent = !handle.awaited.lock().expect("no holder of this lock panics").is_empty();
         self.know(node, |known| {
             if is_silent || !handle.is_up {
-                known.failure = Some("it does not answer".into());
+                known.failure = Some("it does not respond".into());
             }
             known.awaited = Awaited::default();
         });
@@ -449,9 +449,9 @@ impl<P: Platform> Connection<P> {
                 match ended {
                     Ok(()) => String::new(),
                     Err(error) => {
-                        debug!(node = %self.node, %error, "connection ended");
+                        debug!(node = %self.node, %error, "connection closed");
                         look(&error);
-                        format!("the connection ended: {error}")
+                        format!("the connection was closed: {error}")
                     }
                 }
             }
@@ -459,7 +459,7 @@ impl<P: Platform> Connection<P> {
                 debug!(node = %self.node, %error, "cannot connect");
                 look(&error);
                 match error.kind() {
-                    io::ErrorKind::ConnectionRefused => "nobody listens there".into(),
+                    io::ErrorKind::ConnectionRefused => "connection refused".into(),
                     _ => error.to_string(),
                 }
             }
@@ -512,7 +512,7 @@ async fn read_responses(
         while let Some(frame) = take_frame(&mut buffer)? {
             let next = awaited.lock().expect("no holder of this lock panics").pop_front();
             let Some((_, api_key, api_version)) = next else {
-                return Err(damaged("a response to nothing".into()));
+                return Err(damaged("unexpected response: no request is in flight".into()));
             };
             let decoded = frames::decode(frame, api_key, api_version);
             let (correlation_id, body) = decoded.map_err(|error| damaged(error.to_string()))?;
@@ -539,7 +539,7 @@ fn take_frame(buffer: &mut BytesMut) -> io::Result<Option<Bytes>> {
     check_plain(buffer)?;
     let size = usize::try_from(size).ok().filter(|size| *size <= RESPONSE_BYTES_MAX);
     let Some(size) = size else {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "a response of impossible size"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "invalid response size"));
     };
     if buffer.len() < 4 + size {
         // Grows with what has arrived, not with what is promised.

@@ -83,36 +83,45 @@ impl fmt::Display for End {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Gone => write!(f, "closed by the client"),
-            Self::Closed(CloseReason::SilentProduceFailed) => write!(f, "a produce with acks=0 failed"),
-            Self::Closed(CloseReason::InvalidRequest) => write!(f, "the request makes no sense"),
+            Self::Closed(CloseReason::SilentProduceFailed) => {
+                write!(f, "a produce request with acks=0 failed")
+            }
+            Self::Closed(CloseReason::InvalidRequest) => write!(f, "invalid request"),
             Self::Closed(CloseReason::Idle) => write!(f, "idle for connections.max.idle.ms"),
             Self::Closed(CloseReason::NotController) => {
-                write!(f, "the node is the active controller no longer")
+                write!(f, "this node is no longer the active controller")
             }
             Self::Closed(CloseReason::NotLoggedIn) | Self::NotLoggedIn => {
                 write!(
                     f,
-                    "this listener speaks SASL, and the client does not log in: see its security.protocol"
+                    "this listener requires SASL, but the client did not authenticate: check its \
+                     security.protocol"
                 )
             }
-            Self::Closed(CloseReason::LoginRefused) => write!(f, "the login was refused"),
+            Self::Closed(CloseReason::LoginRefused) => write!(f, "authentication failed"),
             Self::Closed(CloseReason::LoginEnded) => {
-                write!(f, "the login was not renewed within connections.max.reauth.ms")
+                write!(f, "the client did not re-authenticate within connections.max.reauth.ms")
             }
-            Self::Closed(CloseReason::Shutdown) | Self::NodeEnded => write!(f, "the broker stops"),
+            Self::Closed(CloseReason::Shutdown) | Self::NodeEnded => write!(f, "the broker is shutting down"),
             Self::Closed(CloseReason::Nameless) => {
-                write!(f, "no rule of ssl.principal.mapping.rules applies to the name in its certificate")
+                write!(
+                    f,
+                    "no rule in ssl.principal.mapping.rules matches the name in the client's \
+                     certificate"
+                )
             }
             Self::Closed(CloseReason::TooManyOfAddress) => {
-                write!(f, "its address connects more often than connection_creation_rate allows")
+                write!(f, "the client's address exceeds its connection_creation_rate quota")
             }
             Self::Size(error) => error.fmt(f),
             Self::Rejected(Reject::Malformed(error)) => error.fmt(f),
             Self::Rejected(Reject::Unsupported { api_key, api_version }) => {
-                write!(f, "{api_key:?} version {api_version} is not served")
+                write!(f, "{} version {api_version} is not supported", api_key.name())
             }
-            Self::Slow => write!(f, "a large request came too slowly while others waited for its memory"),
-            Self::Stalled => write!(f, "the client does not read its replies"),
+            Self::Slow => {
+                write!(f, "a large request arrived too slowly while other requests waited for memory")
+            }
+            Self::Stalled => write!(f, "the client does not read its responses"),
             Self::Io(error) => error.fmt(f),
         }
     }

@@ -23,8 +23,8 @@ const TLS_HELLO: u32 = 0x1603;
 /// How a port that speaks TLS answers to anything else.
 const TLS_ALERT: u32 = 0x1503;
 /// What that means to whoever has connected.
-const SPEAKS_TLS: &str = "this port speaks TLS: connect with security.protocol=SSL, or SASL_SSL if it wants a login, and with \
-                          ssl.truststore.location for who vouches for it";
+const SPEAKS_TLS: &str = "this port uses TLS: set security.protocol=SSL (or SASL_SSL if it requires SASL), and \
+     ssl.truststore.location to a truststore with its CA";
 
 /// Whether an answer begins as that of a port that speaks TLS, to somebody who does not; the error says so.
 pub(crate) fn check_plain(answer: &[u8]) -> io::Result<()> {
@@ -53,16 +53,16 @@ pub enum SizeError {
 impl fmt::Display for SizeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Negative(size) => write!(f, "a frame claims the size {size}"),
+            Self::Negative(size) => write!(f, "invalid frame size {size}"),
             Self::TooLarge { size, .. } if size >> 16 == TLS_HELLO => f.write_str(
-                "it speaks TLS, and this listener does not: its security.protocol has to be PLAINTEXT, or SASL_PLAINTEXT where it \
-                 logs in",
+                "the client uses TLS, but this listener does not: set its security.protocol to \
+                 PLAINTEXT, or SASL_PLAINTEXT with SASL",
             ),
             Self::TooLarge { size, .. } if size >> 16 == TLS_ALERT => f.write_str(SPEAKS_TLS),
             Self::TooLarge { size, limit } => write!(
                 f,
-                "a frame claims {size} bytes, and {limit} is the most: see socket.request.max.bytes, and before a login \
-                 sasl.server.max.receive.size"
+                "a frame of {size} bytes exceeds the limit of {limit}: see \
+                 socket.request.max.bytes, or sasl.server.max.receive.size before authentication"
             ),
         }
     }

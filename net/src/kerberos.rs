@@ -15,8 +15,8 @@ use klamm_wire::Str;
 use system::{Negotiation, try_keytab, use_keytab};
 
 /// What to do about a program without Kerberos.
-pub const NOT_BUILT: &str =
-    "GSSAPI is not in this program: it has to be built with `--features gssapi`, and needs MIT Kerberos";
+pub const NOT_BUILT: &str = "this binary has no GSSAPI support: build it with `--features gssapi`, which needs MIT \
+     Kerberos";
 
 /// A listener wants what this build has not.
 ///
@@ -39,7 +39,7 @@ pub fn check(sasl: &SaslConfig) -> Result<(), ConfigError> {
     let Some(first) = first else { return Ok(()) };
     let keytab = |rules: &Option<KerberosRules>| rules.as_ref().and_then(|rules| rules.keytab.clone());
     if keytabs.any(|other| keytab(&other.kerberos) != keytab(&first.kerberos)) {
-        return refuse("GSSAPI has one keytab for all listeners, and they name different ones".into());
+        return refuse("all GSSAPI listeners must use the same keytab".into());
     }
     let mut all =
         sasl.listeners.values().filter_map(|listener| listener.get(&Mechanism::Gssapi)?.kerberos.as_ref());
@@ -85,7 +85,7 @@ impl Kerberos {
 
     /// Takes a client's next message, which may take a while.
     pub(crate) fn take(&self, id: ConnId, listener: &str, token: &[u8]) -> Result<Negotiated, &'static str> {
-        let rules = self.listeners.get(listener).ok_or("nobody has tickets here")?;
+        let rules = self.listeners.get(listener).ok_or("GSSAPI is not configured")?;
         let known = self.begun().get_mut(&id).and_then(Option::take);
         let mut negotiation = known.map_or_else(|| Negotiation::new(&rules.principal), Ok)?;
         let negotiated = negotiation.take(token);
@@ -181,11 +181,11 @@ mod system {
 
     /// Why a ticket is refused.
     fn reason(error: Error) -> &'static str {
-        tracing::debug!(%error, "a ticket is refused");
+        tracing::debug!(%error, "Kerberos ticket rejected");
         // `krb5.h`: `KRB5KRB_AP_ERR_TKT_EXPIRED`, `_TKT_NYV` and `_SKEW`.
         match error.minor.cast_signed() + 1_765_328_384 {
-            32 | 33 | 37 => "the ticket has ended, or the clocks of both differ",
-            _ => "the ticket is none for this node, or was made with another key than that of its keytab",
+            32 | 33 | 37 => "the ticket has expired, or the clocks of client and broker differ",
+            _ => "the ticket is for another service, or its key is not in this node's keytab",
         }
     }
 
@@ -203,28 +203,31 @@ mod system {
                 Step::Accepts => {
                     let answer = self.context.step(token, None).map_err(reason)?;
                     if !self.context.is_complete() {
-                        return Ok(challenge(&answer.ok_or("the ticket leads to nothing")?));
+                        return Ok(challenge(&answer.ok_or("the GSSAPI handshake produced no token")?));
                     }
                     self.step = Step::Offers;
                     answer.map_or_else(|| self.offer(), |answer| Ok(challenge(&answer)))
                 }
                 Step::Offers if token.is_empty() => self.offer(),
-                Step::Offers => Err("something was sent where nothing is expected"),
+                Step::Offers => Err("the client sent an unexpected GSSAPI token"),
                 Step::Awaits => {
-                    let chosen = self.context.unwrap(token).map_err(|_| "the last message is damaged")?;
+                    let chosen =
+                        self.context.unwrap(token).map_err(|_| "the final GSSAPI message is invalid")?;
                     if chosen.len() < NO_LAYER.len() || chosen[0] != NO_LAYER[0] {
-                        return Err("the client wants its messages to be wrapped, which is not offered");
+                        return Err("the client requires a GSSAPI security layer, which is not supported: \
+                             use SASL_SSL");
                     }
                     let name = self.context.source_name().and_then(|name| name.display_name());
-                    let name = name.map_err(|_| "the ticket names nobody")?;
-                    let name = std::str::from_utf8(&name).map_err(|_| "the ticket names nobody")?;
+                    let name = name.map_err(|_| "the ticket has no client principal")?;
+                    let name =
+                        std::str::from_utf8(&name).map_err(|_| "the ticket has no client principal")?;
                     Ok(Negotiated::Done(name.into()))
                 }
             }
         }
 
         fn offer(&mut self) -> Result<Negotiated, &'static str> {
-            let offer = self.context.wrap(false, &NO_LAYER).map_err(|_| "the ticket is good for nothing")?;
+            let offer = self.context.wrap(false, &NO_LAYER).map_err(|_| "the ticket cannot be used")?;
             self.step = Step::Awaits;
             Ok(challenge(&offer))
         }

@@ -24,6 +24,7 @@ pub mod http;
 pub mod java;
 pub mod kerberos;
 pub mod limits;
+mod log_fields;
 pub mod loggers;
 pub mod logins;
 mod looks;

@@ -35,8 +35,8 @@ pub fn set(logger: &str, level: Option<Level>) {
 /// The same while a broker runs, which the log says.
 pub(crate) fn change(logger: &str, level: Option<Level>) {
     set(logger, level);
-    let level = level.map_or("that of the root", Level::name);
-    tracing::warn!(target: "klamm.node", logger, level, "a logger has another level");
+    let level = level.map_or("inherited from root", Level::name);
+    tracing::warn!(target: "klamm.node", logger, level, "log level changed");
 }
 
 /// The logger of a line, by the target of its metadata.

@@ -148,7 +148,7 @@ impl Logins {
     ) {
         if let Some(before) = self.refused.says(platform.now().monotonic) {
             let (node, address) = (at.0.node, &at.1);
-            let what = "this node cannot log in at another one; this is said once a minute";
+            let what = "cannot authenticate to another node (logged once a minute)";
             tracing::error!(node, %address, user, %reason, before, "{what}");
         }
     }
@@ -170,7 +170,7 @@ pub(crate) async fn ask(
     loop {
         if let Some(frame) = frames.take().map_err(|error| wrong(error.to_string()))? {
             return edge::parse_answer(frame, &header)
-                .map_err(|error| wrong(format!("{api_key:?}: {error:?}")));
+                .map_err(|error| wrong(crate::log_fields::invalid_response(api_key, &error)));
         }
         if frames.fill(reader).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());

@@ -3,6 +3,8 @@
 use klamm_core::event::Event;
 use klamm_core::time::Timestamp;
 
+use crate::log_fields;
+
 // Loggers, whose levels people change one by one.
 const ACCESS: &str = "klamm.access";
 const BROKERS: &str = "klamm.brokers";
@@ -18,19 +20,20 @@ const TRANSACTIONS: &str = "klamm.transactions";
 /// Writes one observation to the log. What happens all the time is told at the finest level only.
 pub(crate) fn log(event: &Event) {
     match event {
-        Event::Starting { clean: true } => tracing::info!(target: NODE, "starting after an orderly stop"),
+        Event::Starting { clean: true } => tracing::info!(target: NODE, "starting after a clean shutdown"),
         Event::Starting { clean: false } => {
-            tracing::info!(target: NODE, "starting with recovery of the logs")
+            tracing::info!(target: NODE, "starting with log recovery")
         }
         Event::Ready => tracing::info!(target: NODE, "ready"),
         Event::LogLoaded { partition, log_start_offset, log_end_offset } => {
             tracing::debug!(target: PARTITIONS, %partition, log_start_offset, log_end_offset, "log loaded");
         }
         Event::TornTail { partition, segment, bytes, log_end_offset } => {
-            tracing::warn!(target: PARTITIONS, %partition, segment, bytes, log_end_offset, "an incomplete tail was cut off");
+            tracing::warn!(target: PARTITIONS, %partition, segment, bytes, log_end_offset, "truncated an incomplete write at the end of the log");
         }
         Event::SyncedRecordsLost { partition, log_end_offset, synced_end } => {
-            let what = "the disk has lost records that were synced: this replica leaves the ISR until it is copied from another one";
+            let what = "the disk has lost synced records: this replica leaves the ISR until it has \
+                 recovered them from another replica";
             tracing::error!(target: PARTITIONS, %partition, log_end_offset, synced_end, "{what}");
         }
         Event::DamagedFilesKept { partition, files } => {
@@ -40,7 +43,7 @@ pub(crate) fn log(event: &Event) {
         }
         Event::CorruptSegment { partition, segment, offset, is_repairable } => {
             let next = match is_repairable {
-                true => "the replica is repaired from an in-sync replica; check the disk",
+                true => "the replica will be repaired from an in-sync replica; check the disk",
                 false => "it cannot be repaired automatically; see \"Records are damaged\" in the runbook",
             };
             let file = format_args!("{segment:020}.log");
@@ -56,44 +59,45 @@ pub(crate) fn log(event: &Event) {
             tracing::warn!(target: DISKS, bytes, verified, corrupt, skipped, "scrub completed, but not every log was verified");
         }
         Event::LogTruncated { partition, from, to } => {
-            tracing::info!(target: PARTITIONS, %partition, from, to, "the log is cut back: its leader has another history");
+            tracing::info!(target: PARTITIONS, %partition, from, to, "log truncated: it diverged from the leader's log");
         }
         Event::FollowerOf { partition, leader, leader_epoch } => {
-            tracing::debug!(target: PARTITIONS, %partition, leader, leader_epoch, "follows");
+            tracing::debug!(target: PARTITIONS, %partition, leader, leader_epoch, "became follower");
         }
         Event::StrayLog { partition, is_removed: true } => {
-            tracing::info!(target: PARTITIONS, %partition, "the partition was given to other brokers; its log here is removed");
+            tracing::info!(target: PARTITIONS, %partition, "the partition was reassigned to other brokers; deleting the local log");
         }
         Event::StrayLog { partition, is_removed: false } => {
-            tracing::warn!(target: PARTITIONS, %partition, "the log belongs to no topic; it is kept beside the others with -stray at the end of its name");
+            tracing::warn!(target: PARTITIONS, %partition, "the log belongs to no topic; its directory is kept with the suffix -stray");
         }
         Event::CopyRemoved { partition, dir } => {
-            tracing::warn!(target: PARTITIONS, %partition, dir, "the log lies in another directory, too; this copy was never used and is removed");
+            tracing::warn!(target: PARTITIONS, %partition, dir, "the log also exists in another log directory; deleting this unused copy");
         }
         Event::ReplicaMoved { partition, from, to } => {
-            tracing::info!(target: PARTITIONS, %partition, from, to, "the replica has moved to another log directory");
+            tracing::info!(target: PARTITIONS, %partition, from, to, "replica moved to another log directory");
         }
         Event::ReplicaStays { partition, to, kind } => {
-            tracing::warn!(target: PARTITIONS, %partition, to, %kind, "the replica cannot move to another log directory, and stays where it is");
+            tracing::warn!(target: PARTITIONS, %partition, to, %kind, "cannot move the replica to another log directory; it stays in the current one");
         }
         Event::SegmentRolled { partition, base } => {
-            tracing::debug!(target: PARTITIONS, %partition, base, "new segment")
+            tracing::debug!(target: PARTITIONS, %partition, base, "segment rolled")
         }
         Event::LogCompacted { partition, end, bytes_before, bytes_after } => {
             tracing::info!(target: PARTITIONS, %partition, end, bytes_before, bytes_after, "log compacted");
         }
         Event::ReplicaBeginsAnew { partition, replica, dropped_end } => {
-            let what = "a replica was away for longer than tombstones are kept, and copies the log anew";
+            let what = "a replica was offline for longer than tombstones are retained, and replicates \
+                 the whole log again";
             tracing::warn!(target: PARTITIONS, %partition, replica, dropped_end, "{what}");
         }
         Event::LogStartMoved { partition, log_start_offset, cause } => {
-            tracing::info!(target: PARTITIONS, %partition, log_start_offset, ?cause, "log start moved");
+            tracing::info!(target: PARTITIONS, %partition, log_start_offset, cause = %log_fields::cause(*cause), "log start offset advanced");
         }
         Event::HighWatermark { partition, offset } => {
-            tracing::trace!(target: PARTITIONS, %partition, offset, "high watermark")
+            tracing::trace!(target: PARTITIONS, %partition, offset, "high watermark advanced")
         }
         Event::LeaderElected { partition, leader_epoch, .. } => {
-            tracing::debug!(target: PARTITIONS, %partition, leader_epoch, "leads");
+            tracing::debug!(target: PARTITIONS, %partition, leader_epoch, "became leader");
         }
         Event::BrokerRegistered { broker, broker_epoch, clean } => {
             tracing::info!(target: BROKERS, broker, broker_epoch, clean, "broker registered");
@@ -111,66 +115,67 @@ pub(crate) fn log(event: &Event) {
             tracing::debug!(target: PARTITIONS, %partition, leader_epoch, replica, "replica added to the ISR");
         }
         Event::RegistrationRefused { error } => {
-            tracing::warn!(target: BROKERS, %error, "the controller does not let this broker take part; it asks again");
+            tracing::warn!(target: BROKERS, %error, "the controller rejected this broker's registration; retrying");
         }
         Event::QuorumLeader { leader: Some(leader), leader_epoch } => {
-            tracing::info!(target: QUORUM, leader, leader_epoch, "the metadata quorum has a leader");
+            tracing::info!(target: QUORUM, leader, leader_epoch, "controller quorum leader elected");
         }
         Event::QuorumLeader { leader: None, leader_epoch } => {
-            tracing::info!(target: QUORUM, leader_epoch, "the metadata quorum has no known leader");
+            tracing::info!(target: QUORUM, leader_epoch, "the controller quorum has no known leader");
         }
         Event::QuorumElection { leader_epoch, pre_vote } => {
-            tracing::info!(target: QUORUM, leader_epoch, pre_vote, "asks for votes");
+            tracing::info!(target: QUORUM, leader_epoch, pre_vote, "requesting votes");
         }
         Event::QuorumResigned { leader_epoch, reason } => {
-            tracing::info!(target: QUORUM, leader_epoch, %reason, "leads the metadata quorum no longer");
+            tracing::info!(target: QUORUM, leader_epoch, %reason, "resigned as controller quorum leader");
         }
         Event::QuorumVoters { offset, voters } => {
-            tracing::info!(target: QUORUM, offset, ?voters, "the voters of the metadata quorum change");
+            tracing::info!(target: QUORUM, offset, voters = %log_fields::ids(voters), "controller quorum voters changed");
         }
         Event::LogDirFailed { dir, kind } => {
-            tracing::error!(target: DISKS, dir, ?kind, "log directory failed")
+            tracing::error!(target: DISKS, dir, %kind, "log directory failed")
         }
         Event::GroupRebalanced { group, generation, members, reason } => {
             tracing::info!(target: GROUPS, %group, generation, members, %reason, "group rebalanced");
         }
         Event::MemberExpired { group, member } => {
-            tracing::info!(target: GROUPS, %group, %member, "member expired")
+            tracing::info!(target: GROUPS, %group, %member, "group member's session expired")
         }
         Event::TransactionTimedOut { transactional_id, producer_id } => {
-            tracing::info!(target: TRANSACTIONS, %transactional_id, producer_id, "transaction timed out and is aborted");
+            tracing::info!(target: TRANSACTIONS, %transactional_id, producer_id, "transaction timed out; aborting it");
         }
         Event::TopicCreated { topic, partitions } => {
             tracing::info!(target: TOPICS, %topic, partitions, "topic created")
         }
         Event::TopicDeleted { topic } => tracing::info!(target: TOPICS, %topic, "topic deleted"),
-        Event::MetadataSnapshot { end } => tracing::debug!(target: QUORUM, end, "metadata snapshot"),
+        Event::MetadataSnapshot { end } => tracing::debug!(target: QUORUM, end, "metadata snapshot written"),
         Event::InternalTopicRefused { topic, message, key } => {
-            tracing::warn!(target: TOPICS, %topic, reason = %message, "clients wait for this topic: add brokers, or lower {key}");
+            tracing::warn!(target: TOPICS, %topic, reason = %message, "cannot create an internal topic that clients are waiting for: add brokers, or \
+                 lower {key}");
         }
         Event::AccessRules { count } => {
-            tracing::info!(target: ACCESS, count, "access rules have changed");
+            tracing::info!(target: ACCESS, count, "ACLs changed");
         }
         Event::AccessDenied { principal, host, operation, resource_type, resource, api, untold } => {
             tracing::info!(
                 target: ACCESS,
-                %principal, %host, %operation, resource = %format_args!("{resource_type}:{resource}"), ?api, untold,
-                "denied"
+                %principal, %host, %operation, resource = %format_args!("{resource_type}:{resource}"), api = %api.name(), untold,
+                "authorization denied"
             );
         }
         Event::AccessChange { principal, host, change } => {
-            tracing::info!(target: ACCESS, %principal, %host, %change, "changes who may do what");
+            tracing::info!(target: ACCESS, %principal, %host, %change, "security settings changed");
         }
         Event::LoggedIn { name, mechanism, token, host, listener } => {
             let token = token.as_deref();
-            tracing::debug!(target: ACCESS, user = %name, %mechanism, token, client = %host, %listener, "logged in");
+            tracing::debug!(target: ACCESS, user = %name, %mechanism, token, client = %host, %listener, "authenticated");
         }
         Event::LoginRefused { name, host, listener, reason } => {
             let user = name.as_deref().unwrap_or_default();
-            tracing::debug!(target: ACCESS, user, client = %host, %listener, reason, "login refused");
+            tracing::debug!(target: ACCESS, user, client = %host, %listener, reason, "authentication failed");
         }
         Event::RequestFailed { api, error, message } => {
-            tracing::debug!(target: REQUESTS, %api, ?error, %message, "request failed");
+            tracing::debug!(target: REQUESTS, %api, %error, %message, "request failed");
         }
     }
 }
@@ -196,7 +201,8 @@ impl Refusals {
                 tracing::warn!(
                     target: ACCESS,
                     count = self.untold,
-                    "more logins were refused; a log of level debug has them all"
+                    "more authentication failures were not logged; set klamm.access to DEBUG to \
+                     log all of them"
                 );
             }
             *self = Self { ends: now.after_ms(60_000), ..Self::default() };
@@ -207,7 +213,7 @@ impl Refusals {
         }
         self.told += 1;
         let user = name.as_deref().unwrap_or_default();
-        tracing::warn!(target: ACCESS, user, client = %host, %listener, reason, "a login was refused");
+        tracing::warn!(target: ACCESS, user, client = %host, %listener, reason, "authentication failed");
     }
 }
 

@@ -128,9 +128,11 @@ async fn run<P: Platform>(
             if error.kind() == io::ErrorKind::InvalidData
                 && said.is_news(platform.now().monotonic, format!("{address}: {error}")) =>
         {
-            tracing::warn!(?channel, %address, %error, "connection to a node ended");
+            tracing::warn!(channel = crate::log_fields::channel(channel), %address, %error, "connection to a node closed");
         }
-        Err(error) => tracing::debug!(?channel, %address, %error, "connection to a node ended"),
+        Err(error) => {
+            tracing::debug!(channel = crate::log_fields::channel(channel), %address, %error, "connection to a node closed")
+        }
     }
     if let (Some(last), Some(inputs)) = (sent.last, inputs.upgrade()) {
         let _ = inputs.send(Arrival::Input(Input::Disconnected(channel, last))).await;
@@ -195,11 +197,11 @@ async fn converse<P: Platform>(
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
                 while let Some(frame) = frames.take().map_err(damaged)? {
-                    let header = sent.waiting.pop_front().ok_or_else(|| damaged("an answer to nothing"))?;
+                    let header = sent.waiting.pop_front().ok_or_else(|| damaged("unexpected response: no request is in flight"))?;
                     let id = header.correlation_id;
                     meters.into_iter().for_each(|meters| meters.received(frame.len() as u64));
                     let response = edge::parse_answer(frame, &header)
-                        .map_err(|error| damaged(format!("{:?}: {error:?}", header.api_key)))?;
+                        .map_err(|error| damaged(crate::log_fields::invalid_response(header.api_key, &error)))?;
                     let Some(inputs) = inputs.upgrade() else { return Ok(()) };
                     let input = Input::Answered(*channel, id, response);
                     if inputs.send(Arrival::Input(input)).await.is_err() {

@@ -130,7 +130,7 @@ impl Line {
         match self.change {
             StateChange::Fenced(broker) => warn!(target: CLUSTER, node, broker, "broker fenced"),
             StateChange::ShutdownStarted(broker) => {
-                info!(target: CLUSTER, node, broker, "broker began a controlled shutdown")
+                info!(target: CLUSTER, node, broker, "broker started a controlled shutdown")
             }
             StateChange::ShutdownCompleted(broker) => {
                 info!(target: CLUSTER, node, broker, "broker fenced after a controlled shutdown");

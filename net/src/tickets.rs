@@ -77,7 +77,7 @@ impl Tickets {
             let response = ask(request.into(), reader, writer, frames).await?;
             LoginError::look_for(&response).map_err(refused)?;
             let Response::SaslAuthenticate(response) = response else {
-                return Err(refused(LoginError::Server("it answers something else")));
+                return Err(refused(LoginError::Server("it sent an unexpected response")));
             };
             if shown.is_last {
                 return Ok(response.session_lifetime_ms);
@@ -143,12 +143,12 @@ mod system {
             let target = format!("{}/{host}", source.service);
             let name = format!("{}@{host}", source.service);
             let name = Name::new(name.as_bytes(), Some(GSS_NT_HOSTBASED_SERVICE));
-            let name = name.map_err(|error| format!("{target} is no name for Kerberos: {error}"))?;
+            let name = name.map_err(|error| format!("{target} is not a valid Kerberos name: {error}"))?;
             let flags = CtxFlags::GSS_C_MUTUAL_FLAG | CtxFlags::GSS_C_INTEG_FLAG;
             let context = ClientCtx::new(Some(credentials), name, flags, Some(GSS_MECH_KRB5));
             let mut visit = Self { context, target };
             let first = visit.context.step(None, None).map_err(|error| visit.no_way_in(source, error))?;
-            let message = first.map(|token| Secret::from(&*token)).ok_or("Kerberos has nothing to say")?;
+            let message = first.map(|token| Secret::from(&*token)).ok_or("Kerberos produced no token")?;
             Ok((visit, Shown { message, is_last: false }))
         }
 
@@ -160,19 +160,21 @@ mod system {
             let target = &self.target;
             if !self.context.is_complete() {
                 let next = self.context.step(Some(said), None);
-                let next = next.map_err(|error| format!("whoever answers is not {target}: {error}"))?;
+                let next = next
+                    .map_err(|error| format!("the server could not be authenticated as {target}: {error}"))?;
                 let message = next.map_or_else(Secret::new, |token| Secret::from(&*token));
                 return Ok(Shown { message, is_last: false });
             }
             let offer = self.context.unwrap(said);
-            let offer = offer.map_err(|error| format!("an answer of {target} is damaged: {error}"))?;
+            let offer = offer.map_err(|error| format!("a response from {target} is invalid: {error}"))?;
             if offer.first().is_none_or(|ways| ways & NO_LAYER[0] == 0) {
                 return Err(format!(
-                    "{target} wants messages to be wrapped, which is not built: use SASL_SSL there"
+                    "{target} requires a GSSAPI security layer, which is not supported: use \
+                     SASL_SSL"
                 ));
             }
             let choice = self.context.wrap(false, &NO_LAYER);
-            let choice = choice.map_err(|error| format!("the ticket is good for nothing: {error}"))?;
+            let choice = choice.map_err(|error| format!("the ticket cannot be used: {error}"))?;
             Ok(Shown { message: Secret::from(&*choice), is_last: true })
         }
 
@@ -182,13 +184,13 @@ mod system {
             // `krb5.h`: `KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN`.
             if error.minor.cast_signed().wrapping_add(1_765_328_384) == 7 {
                 return format!(
-                    "Kerberos knows no {target}: sasl.kerberos.service.name has to be the first part of the broker's principal, and \
-                     its address the second"
+                    "the KDC does not know {target}: sasl.kerberos.service.name must be the first \
+                     part of the broker's principal, and the broker's host name the second"
                 );
             }
             match source.keytab {
                 None => no_ticket(source, error),
-                Some(_) => format!("there is no ticket for {target}: {error}"),
+                Some(_) => format!("cannot get a ticket for {target}: {error}"),
             }
         }
     }
@@ -199,11 +201,13 @@ mod system {
         match &source.keytab {
             Some(keytab) => {
                 format!(
-                    "there is no ticket for {who} with the keys in {keytab}, which keyTab in sasl.jaas.config names: {error}"
+                    "cannot get a ticket for {who} with the keytab {keytab} (keyTab in \
+                     sasl.jaas.config): {error}"
                 )
             }
             None => format!(
-                "there is no ticket for {who}: run kinit, or name a keyTab in sasl.jaas.config ({error})"
+                "there is no ticket for {who}: run kinit, or set keyTab in sasl.jaas.config \
+                 ({error})"
             ),
         }
     }

@@ -183,7 +183,7 @@ def wrong_key(binary, work):
         realm.keytab("kafka/localhost")
         with Node(binary, realm, old) as node:
             said = node.tool("Alice", alice, "--list")
-            assert "SaslAuthenticationException" in said and "another key" in node.said(), said + node.said()
+            assert "SaslAuthenticationException" in said and "its key is not in" in node.said(), said + node.said()
     return ""
 
 
@@ -240,7 +240,7 @@ def own_commands(binary, work):
             code, text = said("sasl.kerberos.service.name=broker\n", **no_cache)
             assert code == 1 and "sasl.kerberos.service.name" in text, text
             code, text = said(module.format("bob"))
-            assert code == 1 and "no ticket for bob" in text and "keyTab" in text, text
+            assert code == 1 and "cannot get a ticket for bob" in text and "keyTab" in text, text
     return ""
 
 
@@ -281,7 +281,7 @@ def ended_ticket(binary, work):
         alice = realm.keytab("Alice")
         with Node(binary, realm, realm.keytab("kafka/localhost"), LD_PRELOAD=library[0], FAKETIME="+3d", FAKETIME_DONT_FAKE_MONOTONIC="1") as node:
             said = node.tool("Alice", alice, "--list")
-            assert "SaslAuthenticationException" in said and "the ticket has ended" in node.said(), said + node.said()
+            assert "SaslAuthenticationException" in said and "the ticket has expired" in node.said(), said + node.said()
     return ""
 
 

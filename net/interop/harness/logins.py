@@ -256,7 +256,8 @@ def renews_tokens(nodes):
         short.stop()
     assert "first" in said and "second" in said, said
     assert nodes.endpoint.given >= 6, f"the brokers have got {nodes.endpoint.given} tokens"
-    refused = [line for line in nodes.log().splitlines() if "refused" in line or "cannot log in" in line]
+    signs = ("refused", "authentication failed", "cannot authenticate")
+    refused = [line for line in nodes.log().splitlines() if any(sign in line for sign in signs)]
     assert not refused, refused[-3:]
     return f"{nodes.endpoint.given} tokens for the brokers"
 

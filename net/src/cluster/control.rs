@@ -94,14 +94,14 @@ async fn answer(line: &str, cluster: &Cluster) -> Result<String, String> {
         }
         [word, id] => {
             let order = ORDERS.iter().find(|(name, _)| *name == word).map(|(_, order)| *order);
-            let order = order.ok_or_else(|| format!("'{word}' is no order"))?;
+            let order = order.ok_or_else(|| format!("'{word}' is not a valid command"))?;
             let member = id.parse().ok().and_then(|id| cluster.member(id));
             let member = member.ok_or_else(|| {
-                format!("there is no node {id}; there are nodes 1 to {}", cluster.members.len())
+                format!("there is no node {id}; valid ids are 1 to {}", cluster.members.len())
             })?;
             member.obey(order).await.map(|()| String::new()).map_err(|state| format!("node {id}: {state}"))
         }
-        _ => Err("an order is a word and the id of a node".into()),
+        _ => Err("expected a command and a node id".into()),
     }
 }
 

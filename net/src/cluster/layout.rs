@@ -37,7 +37,7 @@ impl Layout {
         let cluster_id = value("cluster.id").and_then(|text| Uuid::from_base64(text.trim()));
         match (nodes, cluster_id) {
             (Some(nodes), Some(cluster_id)) => Ok(Some(Self { nodes, cluster_id })),
-            _ => Err(format!("{} does not say nodes and cluster.id", path.display())),
+            _ => Err(format!("{} lacks nodes or cluster.id", path.display())),
         }
     }
 
@@ -51,17 +51,22 @@ impl Layout {
             return match found.nodes == nodes {
                 true => Ok(found),
                 false => Err(format!(
-                    "{place} holds a cluster of {} nodes, which cannot become {nodes}",
+                    "{place} contains a cluster of {} nodes, which cannot be started with {nodes}",
                     found.nodes
                 )),
             };
         }
         if directory.join(META_PROPERTIES).exists() {
-            return Err(format!("{place} holds the data of a single node, which cannot become {nodes}"));
+            return Err(format!(
+                "{place} contains the data of a single node, which cannot be started as {nodes} \
+                 nodes"
+            ));
         }
         if node_directory(directory, 1).exists() {
-            let reason =
-                format!("{place} holds nodes without the {DESCRIPTION} that says how many there are");
+            let reason = format!(
+                "{place} contains node directories, but {DESCRIPTION} with the node count is \
+                     missing"
+            );
             return Err(reason);
         }
         let created = Self { nodes, cluster_id };
@@ -108,10 +113,12 @@ mod tests {
         assert_eq!(Layout::open(at, 3, first).expect("new").cluster_id, first);
         assert_eq!(Layout::open(at, 3, second).expect("the same").cluster_id, first);
         assert!(
-            Layout::open(at, 2, second).unwrap_err().ends_with("a cluster of 3 nodes, which cannot become 2")
+            Layout::open(at, 2, second)
+                .unwrap_err()
+                .ends_with("a cluster of 3 nodes, which cannot be started with 2")
         );
         fs::write(at.join(DESCRIPTION), "nodes=3\n").expect("a file");
-        assert!(Layout::open(at, 3, first).unwrap_err().ends_with("does not say nodes and cluster.id"));
+        assert!(Layout::open(at, 3, first).unwrap_err().ends_with("lacks nodes or cluster.id"));
     }
 
     /// Goal: the data of one node, or of nodes nobody has counted, is left alone.
@@ -121,7 +128,7 @@ mod tests {
         let at = directory.path();
         let refused = || Layout::open(at, 3, Uuid([1; 16])).unwrap_err();
         fs::create_dir(node_directory(at, 1)).expect("a directory");
-        assert!(refused().contains("holds nodes without"));
+        assert!(refused().contains("with the node count is missing"));
         fs::write(at.join(META_PROPERTIES), "").expect("a file");
         assert!(refused().contains("data of a single node"));
         assert!(!at.join(DESCRIPTION).exists());

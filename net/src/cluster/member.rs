@@ -114,7 +114,7 @@ impl Member {
         let mut state = self.state.clone();
         match state.wait_for(|state| *state != State::Starting).await {
             Ok(state) => state.clone(),
-            Err(_) => State::Down("its keeper has gone".into()),
+            Err(_) => State::Down("its supervisor task has stopped".into()),
         }
     }
 
@@ -123,7 +123,7 @@ impl Member {
     /// # Errors
     /// It is not in the state for it, in words.
     pub async fn obey(&self, order: Order) -> Result<(), String> {
-        self.tell(order).await.await.unwrap_or_else(|_| Err("its keeper has gone".into()))
+        self.tell(order).await.await.unwrap_or_else(|_| Err("its supervisor task has stopped".into()))
     }
 
     /// As [`Member::obey`], without waiting for it to be done.
@@ -158,7 +158,7 @@ impl<P: Platform> Keeper<P> {
                 }
                 state = self.next_state() => {
                     if let State::Down(reason) = &state {
-                        tracing::error!(node = self.config.node.node_id, %reason, "a node has stopped by itself");
+                        tracing::error!(node = self.config.node.node_id, %reason, "a node stopped unexpectedly");
                         self.server = None;
                     }
                     self.state.send_replace(state);
@@ -235,7 +235,7 @@ fn how(ended: &Ended) -> String {
     match ended {
         Ended::Halted(Reason::Shutdown) => "stopped".into(),
         Ended::Halted(Reason::Refused(reason)) => reason.clone(),
-        Ended::Halted(Reason::LogDirFailed { kind, .. }) => format!("its directory failed: {kind}"),
+        Ended::Halted(Reason::LogDirFailed { kind, .. }) => format!("its log directory failed: {kind}"),
         Ended::Dropped => "killed".into(),
         Ended::Panicked => "an internal check failed".into(),
     }

@@ -138,7 +138,7 @@ impl Cluster {
         }
         let mut failed = Vec::new();
         for (member, stopped) in stopping {
-            let told = stopped.await.unwrap_or_else(|_| Err("its keeper has gone".into()));
+            let told = stopped.await.unwrap_or_else(|_| Err("its supervisor task has stopped".into()));
             match (told, member.state()) {
                 (Err(reason), _) => failed.push((member.id, reason)),
                 (Ok(()), State::Down(reason)) if reason != "stopped" => failed.push((member.id, reason)),

@@ -10,6 +10,7 @@ use std::time::Duration;
 use klamm_core::disk::{DiskDone, DiskError, DiskErrorKind, DiskOp, DiskStep, Owner, Path, StepDone};
 
 use super::open_files::OpenFiles;
+use crate::log_fields;
 use crate::platform::{FileIo, Files, Lock, Platform};
 
 /// The log directories and the files open in them. Shared by all threads that touch the disk.
@@ -109,7 +110,7 @@ impl<P: Platform> Executor<P> {
             match work() {
                 Err(error) if lacks_descriptors(&error) && tries < TRIES => {
                     if tries == 0 {
-                        tracing::warn!(%error, "files of logs are closed to open others");
+                        tracing::warn!(%error, "too many open files: closing log files to open others");
                     }
                     tries += 1;
                     if !self.lock().close_half() {
@@ -249,27 +250,12 @@ fn in_order(
 }
 
 fn log_failure(op: &DiskOp, index: usize, kind: DiskErrorKind, error: &io::Error) {
-    let (owner, step) = (&op.owner, Brief(&op.steps[index]));
+    let (owner, step) = (log_fields::owner(&op.owner), log_fields::step(&op.steps[index]));
     if kind == DiskErrorKind::NotFound {
         // A first start asks for files that do not exist yet.
-        tracing::debug!(?owner, ?step, %error, "not on the disk");
+        tracing::debug!(owner, step, %error, "file not found");
     } else {
-        tracing::error!(?owner, ?step, %error, "the disk refused");
-    }
-}
-
-/// A step without the data it writes.
-struct Brief<'a>(&'a DiskStep);
-
-impl std::fmt::Debug for Brief<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.0 {
-            DiskStep::Write { path, position, data } => {
-                let bytes: usize = data.iter().map(bytes::Bytes::len).sum();
-                write!(f, "Write {{ path: {path:?}, position: {position}, bytes: {bytes} }}")
-            }
-            other => other.fmt(f),
-        }
+        tracing::error!(owner, step, %error, "disk operation failed");
     }
 }
 

@@ -85,7 +85,7 @@ impl Acceptor {
                 Err(error) => {
                     let now = platform.now().monotonic;
                     if let Some(before) = self.refused.says(now) {
-                        tracing::warn!(%error, before, "connections cannot be accepted; this is said once a minute");
+                        tracing::warn!(%error, before, "cannot accept connections (logged once a minute)");
                     }
                     platform.sleep_until(now.after(ACCEPT_PAUSE)).await;
                 }
@@ -105,8 +105,8 @@ impl Acceptor {
         if self.open.fetch_add(1, Ordering::Relaxed) >= limit.saturating_add(reserve) {
             self.open.fetch_sub(1, Ordering::Relaxed);
             if let Some(before) = self.refused.says(platform.now().monotonic) {
-                let what =
-                    "connections are closed as they come, since so many are open; this is said once a minute";
+                let what = "closing new connections because the connection limit is reached (logged once \
+                     a minute)";
                 tracing::warn!(client = %address, limit, before, "{what}");
             }
             return;

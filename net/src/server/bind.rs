@@ -12,7 +12,9 @@ use crate::platform::{Files, Platform};
 /// Refuses what cannot work, and fills in what only this side knows.
 pub(super) fn check<P: Platform>(platform: &P, config: &mut ServerConfig) -> Result<(), StartError> {
     if config.listeners.is_empty() || config.listeners.len() != config.node.listeners.len() {
-        return Err(StartError::Config("a broker needs at least one listener, and a name for each".into()));
+        return Err(StartError::Config(
+            "a broker needs at least one listener, and each listener needs a name".into(),
+        ));
     }
     let files = platform.files();
     config.node.log_dir_space = config.log_dirs.iter().map(|dir| files.space(dir)).collect();
@@ -20,7 +22,7 @@ pub(super) fn check<P: Platform>(platform: &P, config: &mut ServerConfig) -> Res
     config.node.log_dirs = match u16::try_from(config.log_dirs.len()) {
         Ok(0) => return Err(StartError::Config("a broker needs a data directory".into())),
         Ok(count) => count,
-        Err(_) => return Err(StartError::Config("a broker has no more than 65535 data directories".into())),
+        Err(_) => return Err(StartError::Config("a broker can have at most 65535 data directories".into())),
     };
     Ok(())
 }

@@ -85,7 +85,7 @@ impl fmt::Display for StartError {
             Self::AddressInUse(address) => write!(f, "{address} is in use by another process"),
             Self::Listen(address, error) => write!(f, "cannot listen on {address}: {error}"),
             Self::DirectoryFailed(path, kind) => {
-                write!(f, "{}: {kind} while its logs were loaded", path.display())
+                write!(f, "{}: {kind} while loading its logs", path.display())
             }
         }
     }
@@ -153,7 +153,7 @@ impl<P: Platform> Bound<P> {
         let needs = |name: &klamm_wire::Str| node.security_protocol(name).uses_tls();
         let mut names = node.listeners.iter().map(|listener| &listener.name).filter(|name| needs(name));
         let missing = names.find(|name| self.tls.get(*name).is_none_or(|tls| !tls.accepts()))?;
-        Some(StartError::Config(format!("listener {missing} speaks TLS, and has no certificate")))
+        Some(StartError::Config(format!("listener {missing} uses TLS, but has no certificate")))
     }
 
     /// Starts the node, and returns before it serves.
@@ -396,9 +396,9 @@ impl Server {
                 StartError::DirectoryFailed(self.log_dirs[usize::from(dir)].clone(), kind)
             }
             Ended::Halted(Reason::Shutdown) | Ended::Dropped => {
-                StartError::Thread("the node was stopped while it started".into())
+                StartError::Thread("the node was stopped during startup".into())
             }
-            Ended::Panicked => StartError::Thread("the node has panicked while it started".into()),
+            Ended::Panicked => StartError::Thread("the node panicked during startup".into()),
         }
     }
 }

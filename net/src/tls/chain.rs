@@ -345,5 +345,5 @@ pub(super) fn check_usage(certificate: &X509Certificate<'_>, purpose: Purpose) -
     } else {
         return Ok(());
     };
-    Err(format!("its certificate is made for another purpose: its {lacks}"))
+    Err(format!("its certificate is not valid for this purpose: its {lacks}"))
 }

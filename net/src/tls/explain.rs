@@ -24,20 +24,21 @@ impl Side {
         match error {
             Error::InvalidCertificate(error) => Self::certificate(error),
             Error::NoCertificatesPresented => {
-                "it shows no certificate of a CA in ssl.truststore.location, and ssl.client.auth is required"
+                "it presented no certificate from a CA in ssl.truststore.location, and \
+                 ssl.client.auth is required"
                     .to_owned()
             }
             Error::AlertReceived(alert) => self.alert(*alert),
-            Error::InvalidMessage(_) => "what it sends is no TLS".to_owned(),
+            Error::InvalidMessage(_) => "it sent data that is not TLS".to_owned(),
             Error::PeerIncompatible(
                 PeerIncompatible::NoCipherSuitesInCommon | PeerIncompatible::NoKxGroupsInCommon,
-            ) => "there is no cipher suite that both ends have: see ssl.cipher.suites".to_owned(),
+            ) => "there is no common cipher suite: see ssl.cipher.suites".to_owned(),
             Error::PeerIncompatible(
                 PeerIncompatible::NoSignatureSchemesInCommon
                 | PeerIncompatible::NoCertificateRequestSignatureSchemesInCommon,
             ) => "it supports no signature algorithm for the key in ssl.keystore.location".to_owned(),
             Error::PeerIncompatible(reason) => {
-                format!("it speaks another version of TLS ({}): see ssl.enabled.protocols", in_words(reason))
+                format!("there is no common TLS version ({}): see ssl.enabled.protocols", in_words(reason))
             }
             Error::PeerMisbehaved(reason) => format!("it violates the TLS protocol ({})", in_words(reason)),
             Error::InappropriateMessage { .. } | Error::InappropriateHandshakeMessage { .. } => {
@@ -47,24 +48,25 @@ impl Side {
                 "it supports no signature algorithm for the key in ssl.keystore.location (RSA-PSS and Ed448 keys need TLS 1.3)"
                     .to_owned()
             }
-            error => format!("TLS has failed: {error}"),
+            error => format!("TLS failed: {error}"),
         }
     }
 
     fn certificate(error: &CertificateError) -> String {
         match error {
             CertificateError::UnknownIssuer => {
-                "nobody in ssl.truststore.location has signed its certificate: add the certificate of its CA"
+                "its certificate is not signed by a CA in ssl.truststore.location: add the \
+                 certificate of its CA"
                     .to_owned()
             }
             CertificateError::BadSignature => {
                 "its handshake signature does not match its certificate".to_owned()
             }
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "its certificate has expired: it needs another one in its ssl.keystore.location".to_owned()
+                "its certificate has expired: renew it in its ssl.keystore.location".to_owned()
             }
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "its certificate is not valid yet: is one of the clocks wrong?".to_owned()
+                "its certificate is not valid yet: check the clocks of both machines".to_owned()
             }
             CertificateError::Other(reason) => reason.0.to_string(),
             error => format!("its certificate is rejected ({})", in_words(error)),
@@ -75,25 +77,33 @@ impl Side {
     fn alert(self, alert: AlertDescription) -> String {
         match (self, alert) {
             (Self::Client, AlertDescription::CertificateRequired) => {
-                "it asks for a certificate of this client: name one with ssl.keystore.location, issued by a CA that it trusts".to_owned()
-            }
-            (_, AlertDescription::UnknownCA | AlertDescription::CertificateUnknown | AlertDescription::BadCertificate) => {
-                "it rejects the certificate in this end's ssl.keystore.location: its ssl.truststore.location may lack the \
-                 CA, or it expects another host name; its log has the reason"
+                "it requires a client certificate: set ssl.keystore.location to a keystore with a \
+                 certificate from a CA that it trusts"
                     .to_owned()
             }
+            (
+                _,
+                AlertDescription::UnknownCA
+                | AlertDescription::CertificateUnknown
+                | AlertDescription::BadCertificate,
+            ) => "it rejects the certificate in the local ssl.keystore.location: its \
+                 ssl.truststore.location may lack the CA, or it expects another host name; its \
+                 log has the reason"
+                .to_owned(),
             (_, AlertDescription::CertificateExpired) => {
-                "it says that the certificate in this end's ssl.keystore.location has expired".to_owned()
+                "it reports that the certificate in the local ssl.keystore.location has expired".to_owned()
             }
             (_, AlertDescription::ProtocolVersion) => {
-                "it speaks another version of TLS: see ssl.enabled.protocols".to_owned()
+                "there is no common TLS version: see ssl.enabled.protocols".to_owned()
             }
             (Self::Client, AlertDescription::HandshakeFailure) => {
-                "it refuses: it may ask for a certificate of this client (ssl.keystore.location), or have no cipher suite in \
-                 common"
+                "it rejected the TLS handshake: it may require a client certificate \
+                 (ssl.keystore.location), or have no cipher suite in common"
                     .to_owned()
             }
-            (_, alert) => format!("it has ended TLS with alert {} ({})", u8::from(alert), in_words(&alert)),
+            (_, alert) => {
+                format!("it closed the connection with TLS alert {} ({})", u8::from(alert), in_words(&alert))
+            }
         }
     }
 }

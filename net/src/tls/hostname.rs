@@ -12,7 +12,8 @@ use super::certificate::{alternative_names, common_name, general_names, ip, show
 /// Checks that a certificate is for a host. The subject's `CN` counts only if there is no DNS name, and never for an address.
 /// Certificates of public CAs are held to stricter rules for wildcards.
 pub(super) fn check(certificate: &X509Certificate<'_>, host: &str, is_public: bool) -> Result<(), String> {
-    const DISABLE: &str = "or check none with an empty ssl.endpoint.identification.algorithm";
+    const DISABLE: &str =
+        "or disable host name verification with an empty ssl.endpoint.identification.algorithm";
     let host = host.strip_suffix('.').unwrap_or(host);
     let names = general_names(certificate).iter();
     let is_match = if let Ok(address) = host.parse::<IpAddr>() {
@@ -33,8 +34,8 @@ pub(super) fn check(certificate: &X509Certificate<'_>, host: &str, is_public: bo
         templates.iter().any(|template| matches(template, host, is_public))
     } else {
         return Err(format!(
-            "its certificate cannot be checked for {}, because a host name may only contain letters, digits and inner \
-             hyphens: connect by another name, {DISABLE}",
+            "its certificate cannot be checked for {}, because a host name may only contain \
+             letters, digits and inner hyphens: connect with another host name, {DISABLE}",
             shown(host)
         ));
     };
@@ -46,7 +47,10 @@ pub(super) fn check(certificate: &X509Certificate<'_>, host: &str, is_public: bo
         presented.extend(common_name(certificate.subject()));
     }
     let presented = if presented.is_empty() { "no host".into() } else { shown(&presented.join(", ")) };
-    Err(format!("its certificate is for {presented} and not for {host}: connect by such a name, {DISABLE}"))
+    Err(format!(
+        "its certificate is for {presented} and not for {host}: connect with a name from the \
+         certificate, {DISABLE}"
+    ))
 }
 
 /// The syntax that `javax.net.ssl.SNIHostName` accepts.

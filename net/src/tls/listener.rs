@@ -123,7 +123,7 @@ impl ListenerTls {
         let session = match rustls::ServerConnection::new(config) {
             Ok(session) => session.into(),
             Err(error) => {
-                tracing::error!(client, listener, %error, "TLS cannot begin");
+                tracing::error!(client, listener, %error, "cannot start TLS");
                 return None;
             }
         };
@@ -134,14 +134,15 @@ impl ListenerTls {
                 return Some((Secured::Tls(Box::new(stream)), name));
             }
             Err(Failed::Gone | Failed::Io(_)) => {
-                tracing::debug!(client, listener, "closed by the client before TLS had begun");
+                tracing::debug!(client, listener, "closed by the client before the TLS handshake");
                 return None;
             }
             Err(Failed::Plain) => {
-                "it does not speak TLS, and this listener does: its security.protocol has to be SSL, or SASL_SSL where it logs in"
+                "the client does not use TLS, but this listener does: set its security.protocol \
+                 to SSL, or SASL_SSL with SASL"
                     .to_owned()
             }
-            Err(Failed::Slow) => "it takes too long to begin with TLS".to_owned(),
+            Err(Failed::Slow) => "the TLS handshake timed out".to_owned(),
             Err(Failed::Tls(error)) => Side::Server.explain(&error),
         };
         if self.said.is_news(platform.now().monotonic, format!("{client}: {reason}")) {
@@ -250,8 +251,10 @@ pub(crate) fn tell_end(own: Option<&Described>, listener: &str, now_ms: i64) {
     let Some(own) = own else { return };
     let (subject, days) = (&own.subject, (own.not_after - now_ms / 1000).div_euclid(DAY));
     match days {
-        ..0 => tracing::error!(listener, %subject, "the certificate has expired: nobody will believe it"),
-        0..SOON => tracing::warn!(listener, %subject, days, "the certificate ends soon"),
-        _ => tracing::info!(listener, %subject, days, "the certificate lasts"),
+        ..0 => {
+            tracing::error!(listener, %subject, "the certificate has expired, and clients will reject it: renew it")
+        }
+        0..SOON => tracing::warn!(listener, %subject, days, "the certificate expires soon"),
+        _ => tracing::info!(listener, %subject, days, "the certificate is valid"),
     }
 }

@@ -66,7 +66,8 @@ impl ClientTls {
     pub fn open(settings: &TlsSettings) -> Result<Self, ConfigError> {
         let trust = trust(settings)?;
         if trust.anchors().is_empty() {
-            let reason = "is missing, and this system has no CA certificates: name a truststore, or install ca-certificates";
+            let reason = "is missing, and this system has no CA certificates: set a truststore, or install \
+                 ca-certificates";
             return Err(wrong("ssl.truststore.location", reason));
         }
         let identities = settings.keystore.as_ref().map(Identities::open).transpose()?;
@@ -101,7 +102,7 @@ impl ClientTls {
         host: &str,
     ) -> io::Result<Secured<P::Stream>> {
         let name = ServerName::try_from(host.to_owned()).map_err(|_| {
-            io::Error::new(io::ErrorKind::InvalidInput, format!("{host} is no name of a host"))
+            io::Error::new(io::ErrorKind::InvalidInput, format!("{host} is not a valid host name"))
         })?;
         let session = rustls::ClientConnection::new(self.0.clone(), name)
             .map_err(|error| explain::Side::Client.error(&error))?;
@@ -118,13 +119,14 @@ impl handshake::Failed {
         let told = |text: &str| io::Error::new(io::ErrorKind::InvalidData, text);
         match self {
             Self::Gone => told(
-                "it has closed the connection instead of speaking TLS: is the port one for PLAINTEXT or SASL_PLAINTEXT? See \
-                 security.protocol",
+                "it closed the connection during the TLS handshake: if the port uses PLAINTEXT or \
+                 SASL_PLAINTEXT, change security.protocol",
             ),
-            Self::Plain => told("this port does not speak TLS: see security.protocol"),
-            Self::Slow => {
-                io::Error::new(io::ErrorKind::TimedOut, "it does not answer in TLS: see security.protocol")
-            }
+            Self::Plain => told("this port does not use TLS: check security.protocol"),
+            Self::Slow => io::Error::new(
+                io::ErrorKind::TimedOut,
+                "it does not respond to the TLS handshake: check security.protocol",
+            ),
             Self::Tls(rustls::Error::InvalidMessage(_)) => Self::Plain.of_client(),
             Self::Tls(error) => explain::Side::Client.error(&error),
             Self::Io(error) => error,
@@ -185,7 +187,8 @@ fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, ConfigError> 
         provider.cipher_suites.retain(is_wanted);
         let speaks = |version| provider.cipher_suites.iter().any(|suite| suite.version() == version);
         if !versions(settings).into_iter().any(speaks) {
-            let reason = format!("names none that is there for these versions of TLS: {known}");
+            let reason =
+                format!("names no cipher suite that is supported for the enabled TLS versions: {known}");
             return Err(wrong("ssl.cipher.suites", reason));
         }
     }

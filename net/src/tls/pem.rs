@@ -35,10 +35,10 @@ pub(super) fn sections(text: &str) -> Result<Vec<Section>, String> {
     let mut sections = Vec::new();
     let mut rest = text;
     while let Some((_, behind)) = rest.split_once(BEGIN) {
-        let (label, behind) = behind.split_once('-').ok_or("it is cut off within a BEGIN")?;
+        let (label, behind) = behind.split_once('-').ok_or("it is truncated in a BEGIN line")?;
         let label = label.split_whitespace().collect::<Vec<_>>().join(" ");
         let (body, behind) =
-            behind.split_once("-END").ok_or_else(|| format!("{} in it has no END", shown(&label)))?;
+            behind.split_once("-END").ok_or_else(|| format!("{} in it has no END line", shown(&label)))?;
         let body = body.trim_matches('-');
         rest = behind;
         // Other sections, such as a PGP signature, may hold anything.

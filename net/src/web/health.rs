@@ -9,7 +9,7 @@ use crate::platform::Platform;
 pub(super) async fn ready<P: Platform>(window: Window<P>) -> (StatusCode, String) {
     let readiness = match window.look(|node| node.readiness().map(|()| node.has_active_controller())).await {
         Some(readiness) => readiness,
-        None => Err("its logic does not answer".to_owned()),
+        None => Err("the request thread does not respond".to_owned()),
     };
     match readiness {
         Ok(true) => (StatusCode::OK, "ready\n".to_owned()),

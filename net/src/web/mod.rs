@@ -92,7 +92,8 @@ impl<P: Platform> Listeners<P> {
                 Err(error) if config.given.contains_key(HTTP_KEY) => return Err(error),
                 Err(error) => {
                     // The caller learns it from `Server::http_address`.
-                    tracing::info!(%error, "health and metrics are not served; {HTTP_KEY} names another address");
+                    tracing::info!(%error, "health checks and metrics are not served; set {HTTP_KEY} to another \
+                         address");
                     Err(error.to_string())
                 }
             });

@@ -138,9 +138,9 @@ async fn orders_come_through_the_directory() {
     assert_eq!(order("kill 2").await.expect("it ends"), Err("node 2: it is down: killed".into()));
     assert_eq!(
         order("kill 4").await.expect("it ends"),
-        Err("there is no node 4; there are nodes 1 to 3".into())
+        Err("there is no node 4; valid ids are 1 to 3".into())
     );
-    assert_eq!(order("burn 1").await.expect("it ends"), Err("'burn' is no order".into()));
+    assert_eq!(order("burn 1").await.expect("it ends"), Err("'burn' is not a valid command".into()));
     let status = order("status").await.expect("it ends").expect("an answer");
     assert_eq!(states(status), ["running", "down: killed", "running"]);
     assert_eq!(cluster.shutdown().await, Ok(()));

@@ -145,9 +145,9 @@ async fn mistakes_are_told_with_what_to_change(stores: &Path) {
     let trust = "ssl.truststore.location=@truststore.jks\nssl.truststore.password=test1234";
     let other = CLIENT.replace("truststore.jks", "other.p12");
     for (text, expected) in [
-        ("", "this port speaks TLS"),
+        ("", "this port uses TLS"),
         (trust, "ssl.keystore.location"),
-        (&other, "nobody in ssl.truststore.location"),
+        (&other, "not signed by a CA in ssl.truststore.location"),
     ] {
         let told = refused("localhost", text).await;
         assert!(told.contains(expected), "{told}");
