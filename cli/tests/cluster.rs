@@ -80,7 +80,7 @@ fn a_cluster_in_one_process() {
     assert_eq!(nobody.status.code(), Some(4));
     assert!(stderr(&nobody).contains("start it with `klamm serve --nodes 3`"), "{}", stderr(&nobody));
     for (other, why) in [
-        (&["--nodes", "2"][..], "holds a cluster of 3 nodes, which cannot become 2"),
+        (&["--nodes", "2"][..], "contains a cluster of 3 nodes, which cannot be started with 2"),
         (&[][..], "holds a cluster of 3 nodes, not a single one; add --nodes 3"),
     ] {
         let refused = run(&[&["serve", "--listen", "127.0.0.1:0", "--data", &data], other].concat());
@@ -109,11 +109,11 @@ fn contradictions_name_the_key_and_the_reason() {
         "controller.quorum.voters=2@127.0.0.1:1\ncontroller.listener.names=C\nlisteners=P://:0,C://:0\n";
     assert!(
         refused(voters, &[])
-            .contains("controller.quorum.voters: node 1 is a controller and not among the voters")
+            .contains("controller.quorum.voters: node 1 is a controller, but is not listed as a voter")
     );
     let text = refused("listeners=SSL://:0\nbroker.heartbeat.interval.ms=9000\nno.such.key=1\n", &[]);
-    assert!(text.contains("ssl.keystore.location: is missing, and listener SSL speaks SSL"), "{text}");
-    assert!(text.contains("broker.heartbeat.interval.ms: 9000 is not below"), "{text}");
+    assert!(text.contains("ssl.keystore.location: is missing: listener SSL uses SSL"), "{text}");
+    assert!(text.contains("broker.heartbeat.interval.ms: 9000 must be less than"), "{text}");
     assert!(refused("node.id=7\n", &["--nodes", "3"]).contains("--nodes decides about node.id"));
 
     // A node that cannot become ready says whom it waits for, and what of its file it does not know.

@@ -135,7 +135,7 @@ fn the_scrubber_repairs_a_replica_that_no_client_reads() {
     fs::write(cluster.segment(2), corrupt).expect("it can be written");
     cluster.order("start", 2);
 
-    cluster.wait_until("the replica is repaired", || content(2) == intact);
+    cluster.wait_until("the replica will be repaired", || content(2) == intact);
     let found = cluster.lines("the scrubber found a corrupt segment");
     assert!(
         found.len() == 1 && found[0]["partition"] == "orders-0" && found[0]["offset"] == 0,

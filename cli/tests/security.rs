@@ -100,8 +100,8 @@ fn the_page_makes_a_secured_cluster() {
         std::fs::write(&file, format!("{truststore}{lines}")).expect("a small file");
         file.display().to_string()
     };
-    refused(address, &file("security.protocol=PLAINTEXT"), "this port speaks TLS");
-    refused(address, &file("security.protocol=SSL"), "nobody who has not logged in");
+    refused(address, &file("security.protocol=PLAINTEXT"), "this port uses TLS");
+    refused(address, &file("security.protocol=SSL"), "requires SASL authentication");
     let wrong = std::fs::read_to_string(directory.join("alice.properties")).expect("it is there");
     refused(address, &file(&wrong.replace("alice-secret", "guess")), "invalid credentials");
     for node in &nodes.0 {

@@ -161,14 +161,14 @@ fn a_certificate_that_peers_reject_stops_the_start() {
     assert_eq!(files.check(""), None);
     assert_eq!(files.check("ssl.keystore.location=@server.pem\nssl.client.auth=none"), None);
     for (lines, expected) in [
-        ("ssl.keystore.location=@foreign.pem", "has signed its certificate"),
+        ("ssl.keystore.location=@foreign.pem", "its certificate is not signed by a CA"),
         ("ssl.keystore.location=@server.pem", "lacks clientAuth"),
         ("ssl.keystore.location=@expired.pem", "has expired"),
         ("ssl.keystore.location=@forged.pem\nssl.truststore.location=@node.crt", "not a CA"),
         ("listener.name.controller.ssl.keystore.location=@foreign.pem", "on listener CONTROLLER"),
         ("advertised.listeners=MAIN://elsewhere.test:9092", "and not for elsewhere.test"),
         ("listener.name.mian.ssl.client.auth=required", "no TLS listener named mian"),
-        ("ssl.provider=BCJSSE", "'BCJSSE' is refused"),
+        ("ssl.provider=BCJSSE", "'BCJSSE' is not supported"),
     ] {
         let error = files.check(lines).expect(lines);
         assert!(error.contains(expected), "{lines}: {error}");

@@ -448,10 +448,10 @@ pub struct DiskError {
 impl fmt::Display for DiskErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NotFound => "a file is missing",
-            Self::NoSpace => "no space is left",
-            Self::PermissionDenied => "permission was denied",
-            Self::Io => "input or output failed",
+            Self::NotFound => "file not found",
+            Self::NoSpace => "no space left on device",
+            Self::PermissionDenied => "permission denied",
+            Self::Io => "I/O error",
         })
     }
 }

@@ -21,19 +21,19 @@ pub fn initial_cluster_level(root: Level) -> Option<Level> {
 
 /// The loggers, ordered by name, each with what it tells.
 pub const LOGGERS: [(&str, &str); 13] = [
-    ("klamm.access", "Logins, refusals, and changes of who may do what."),
-    ("klamm.brokers", "Brokers that come, go and are fenced."),
+    ("klamm.access", "Authentication, denied operations, and changes to ACLs, users and quotas."),
+    ("klamm.brokers", "Broker registration and fencing."),
     (CLUSTER_LOGGER, "Fencing, controller and leader elections, and ISR changes, summarised."),
     ("klamm.connections", "Connections of clients and other nodes."),
-    ("klamm.disks", "Log directories, and what a disk has refused."),
-    ("klamm.groups", "Rebalances, and members that are gone."),
-    ("klamm.node", "Start and stop, and the configuration file."),
-    ("klamm.partitions", "Leaders, replicas in sync, and what becomes of logs."),
-    ("klamm.quorum", "Elections of the controller."),
-    ("klamm.requests", "Requests that were answered with an error."),
-    ("klamm.topics", "Topics that are created and deleted."),
-    ("klamm.transactions", "Transactions that have timed out."),
-    (ROOT_LOGGER, "Every logger without a level of its own."),
+    ("klamm.disks", "Log directories and disk errors."),
+    ("klamm.groups", "Rebalances and expired group members."),
+    ("klamm.node", "Startup, shutdown and the configuration file."),
+    ("klamm.partitions", "Partition leaders, the ISR, and log truncation, retention and compaction."),
+    ("klamm.quorum", "Controller elections."),
+    ("klamm.requests", "Failed requests."),
+    ("klamm.topics", "Topic creation and deletion."),
+    ("klamm.transactions", "Transaction timeouts."),
+    (ROOT_LOGGER, "The default for loggers without their own level."),
 ];
 
 /// How much is told: a level, and all that are more serious.

@@ -291,7 +291,7 @@ mod tests {
         assert_eq!(next.as_deref(), Some(grant));
         let (reason, next) =
             explained(&[("orders", Permission::Allow, Literal), ("ord", Permission::Deny, Prefixed)]);
-        assert!(reason.contains("User:* may not Write Topic:ord and whatever begins so"), "{reason}");
+        assert!(reason.contains("DENY User:* WRITE on topic ord (prefix)"), "{reason}");
         assert_eq!(next.as_deref(), Some("klamm acl remove deny 'User:*' write topic:ord --prefixed"));
         assert_eq!(explained(&[("*", Permission::Allow, Literal)]).1, None);
     }

@@ -65,7 +65,7 @@ pub(crate) fn create(
 ) -> Option<Response> {
     let asked = request.creations.len();
     let rules = request.creations.iter().filter_map(|creation| Acl::try_from(creation).ok());
-    let changes: Vec<_> = rules.map(|rule| format!("adds the rule that {rule}")).collect();
+    let changes: Vec<_> = rules.map(|rule| format!("Added ACL: {rule}")).collect();
     let (error_code, error_message) = submit(node, now, fx, call, Command::CreateAcls(request), &changes)?;
     let results = vec![AclCreationResult { error_code, error_message }; asked];
     Some(CreateAclsResponse { throttle_time_ms: 0, results }.into())
@@ -81,7 +81,7 @@ pub(crate) fn delete(
 ) -> Option<Response> {
     let asked = request.filters.len();
     let filters = request.filters.iter();
-    let changes: Vec<_> = filters.map(|filter| format!("takes back rules like {}", words(filter))).collect();
+    let changes: Vec<_> = filters.map(|filter| format!("Removed ACLs matching: {}", words(filter))).collect();
     let (error_code, error_message) = submit(node, now, fx, call, Command::DeleteAcls(request), &changes)?;
     let refused = DeleteAclsFilterResult { error_code, error_message, ..DeleteAclsFilterResult::default() };
     Some(DeleteAclsResponse { throttle_time_ms: 0, filter_results: vec![refused; asked] }.into())
@@ -108,10 +108,10 @@ fn submit(
 
 /// Which rules a filter means.
 fn words(filter: &DeleteAclsFilter) -> String {
-    let Ok(filter) = Filter::try_from(filter) else { return "none".into() };
+    let Ok(filter) = Filter::try_from(filter) else { return "an invalid filter".into() };
     let any = || Str::from("any");
     let operation = filter.operation.map_or_else(any, |operation| format!("{operation}").into());
     let kind = filter.resource_type.map_or_else(any, |kind| format!("{kind}").into());
     let (principal, name) = (filter.principal.unwrap_or_else(any), filter.name.unwrap_or_else(any));
-    format!("{principal} {operation} {kind}:{name}")
+    format!("principal {principal}, operation {operation}, resource type {kind}, name {name}")
 }

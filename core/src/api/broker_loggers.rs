@@ -95,7 +95,7 @@ fn change(config: &AlterableConfig) -> Result<Change, Refusal> {
     let name = &config.name;
     let operation = Operation::from_id(config.config_operation);
     if !matches!(operation, Some(Operation::Set | Operation::Delete)) {
-        return Err(invalid("A logger has one level, which is set or taken back."));
+        return Err(invalid("A log level can only be set or deleted."));
     }
     let known = LOGGERS.into_iter().find(|(logger, _)| **logger == **name);
     let Some((logger, _)) = known else {

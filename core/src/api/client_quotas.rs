@@ -90,7 +90,10 @@ fn check(components: &[ComponentData]) -> Result<(), (ErrorCode, Str)> {
         } else if !(EXACT..=ANY).contains(&component.match_type) {
             return invalid(&format!("Unknown match type {}", component.match_type));
         } else if (component.match_type == EXACT) != component.r#match.is_some() {
-            return invalid("A filter component has a match string if it is for one name, and only then.");
+            return invalid(
+                "A filter component must have a match string if and only if its match type is \
+                 exact.",
+            );
         }
     }
     if components.len() > 1 && components.iter().any(|component| is_of(component, "ip")) {
@@ -125,12 +128,12 @@ fn words(entry: &alter_client_quotas_request::EntryData) -> String {
         format!("{} {}", part.entity_type, part.entity_name.as_deref().unwrap_or("(default)"))
     };
     let op = |op: &alter_client_quotas_request::OpData| match op.remove {
-        true => format!("{} to none", op.key),
-        false => format!("{} to {}", op.key, op.value.get()),
+        true => format!("{} removed", op.key),
+        false => format!("{}={}", op.key, op.value.get()),
     };
     let (whom, what): (Vec<_>, Vec<_>) =
         (entry.entity.iter().map(part).collect(), entry.ops.iter().map(op).collect());
-    format!("sets the quota of {}: {}", whom.join(", "), what.join(", "))
+    format!("Changed quota of {}: {}", whom.join(", "), what.join(", "))
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ pub(crate) fn create(
     if request.renewers.iter().any(|renewer| *renewer.principal_type != *Principal::USER) {
         return Some(refused_token(call, &request, ErrorCode::INVALID_PRINCIPAL_TYPE));
     }
-    let change = format!("makes a delegation token for {}", owner_of(&call.principal, &request));
+    let change = format!("Created a delegation token for {}", owner_of(&call.principal, &request));
     let command = TokenCommand::Create(request.clone(), call.api_version >= TELLS_REQUESTER);
     submit(node, now, fx, call, command, request.into(), &change)
 }
@@ -115,7 +115,7 @@ pub(crate) fn renew(
     call: &Call,
     request: RenewDelegationTokenRequest,
 ) -> Option<Response> {
-    let change = "renews a delegation token";
+    let change = "Renewed a delegation token";
     submit(node, now, fx, call, TokenCommand::Renew(request.clone()), request.into(), change)
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn expire(
     call: &Call,
     request: ExpireDelegationTokenRequest,
 ) -> Option<Response> {
-    let change = "ends a delegation token";
+    let change = "Expired a delegation token";
     submit(node, now, fx, call, TokenCommand::Expire(request.clone()), request.into(), change)
 }
 

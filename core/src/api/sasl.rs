@@ -76,19 +76,19 @@ impl Users for Known<'_> {
     }
 
     fn token(&self, id: &str) -> Result<LiveToken, &'static str> {
-        let key = self.token_key.ok_or("there are no delegation tokens here")?;
-        let token = self.image.token(id).ok_or("there is no such token")?;
+        let key = self.token_key.ok_or("delegation tokens are not enabled")?;
+        let token = self.image.token(id).ok_or("unknown delegation token")?;
         let expires_ms = token.expiration_timestamp.min(token.max_timestamp);
         if expires_ms <= self.now_ms && !self.takes_ended_tokens {
-            return Err("the token has ended");
+            return Err("the delegation token has expired");
         }
-        let owner = Principal::parse(&token.owner).ok_or("the token belongs to nobody")?;
+        let owner = Principal::parse(&token.owner).ok_or("the delegation token has no valid owner")?;
         Ok(LiveToken { owner: owner.name, password: key.password(id), expires_ms })
     }
 
     fn claims(&self, token: &str) -> Result<Claims, &'static str> {
         let rules = self.config(Mechanism::OAuthBearer).and_then(|config| config.tokens.as_ref());
-        rules.ok_or("nobody has tokens here")?.check(self.now_ms, token)
+        rules.ok_or("OAUTHBEARER is not configured on this listener")?.check(self.now_ms, token)
     }
 }
 
@@ -139,9 +139,9 @@ pub(crate) fn handshake(
         let response =
             SaslHandshakeResponse { error_code: ErrorCode::UNSUPPORTED_SASL_MECHANISM, mechanisms };
         let reason = if chosen.is_some() {
-            "the login was to be renewed by another mechanism"
+            "the client changed its SASL mechanism during re-authentication"
         } else {
-            "the mechanism is not enabled"
+            "the SASL mechanism is not enabled"
         };
         refuse(node, now, fx, call, None, reason, Some(response.into()));
         return None;
@@ -240,7 +240,7 @@ pub(crate) fn negotiated(
         let name = rules.and_then(|rules| rules.names.apply(principal));
         name.ok_or((
             Some(principal.clone()),
-            "no rule of sasl.kerberos.principal.to.local.rules gives it a name",
+            "no rule in sasl.kerberos.principal.to.local.rules matches the principal",
         ))
     };
     let name = match negotiated {
@@ -324,7 +324,15 @@ fn log_in(
             old.kind, old.name, new.kind, new.name
         );
         let response = refusal(ErrorCode::SASL_AUTHENTICATION_FAILED, told);
-        refuse(node, now, fx, call, Some(name), "somebody else was in", Some(response));
+        refuse(
+            node,
+            now,
+            fx,
+            call,
+            Some(name),
+            "the principal changed during re-authentication",
+            Some(response),
+        );
         return None;
     }
     let listener = node.env.config.sasl.listeners.get(&call.peer.listener);

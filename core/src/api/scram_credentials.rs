@@ -90,8 +90,12 @@ pub(crate) fn alter(
     let deleted = request.deletions.iter().map(|deletion| &deletion.name);
     let names: Vec<Str> =
         deleted.chain(request.upsertions.iter().map(|upsertion| &upsertion.name)).cloned().collect();
-    let removed = request.deletions.iter().map(|deletion| format!("removes the user {}", deletion.name));
-    let added = request.upsertions.iter().map(|added| format!("gives the user {} a password", added.name));
+    let removed = request
+        .deletions
+        .iter()
+        .map(|deletion| format!("Deleted SCRAM credentials of user {}", deletion.name));
+    let added =
+        request.upsertions.iter().map(|added| format!("Set SCRAM credentials of user {}", added.name));
     let changes: Vec<_> = removed.chain(added).collect();
     let command = Command::AlterUsers(request);
     let error_code = match node.submit_controller(now, fx, Some(call.ticket), command) {

@@ -61,11 +61,12 @@ pub(crate) const DIRECTORY_RATE: &str = "replica.alter.log.dirs.io.max.bytes.per
 
 /// Bounds of replication: set on brokers at run time only, and taken away when partitions have moved.
 pub(super) const THROTTLED_RATES: [(&str, &str); 3] = [
-    (FOLLOWER_RATE, "How many bytes of throttled replicas this broker fetches per second."),
-    (LEADER_RATE, "How many bytes of throttled replicas this broker sends per second."),
+    (FOLLOWER_RATE, "The maximum rate at which this broker fetches throttled replicas, in bytes per second."),
+    (LEADER_RATE, "The maximum rate at which this broker sends throttled replicas, in bytes per second."),
     (
         DIRECTORY_RATE,
-        "How many bytes this broker copies per second of replicas that move between its directories.",
+        "The maximum rate at which this broker moves replicas between its log directories, in \
+         bytes per second.",
     ),
 ];
 
@@ -113,13 +114,13 @@ pub(crate) fn check_broker_alterable(name: &str) -> Result<(), ConfigError> {
         None if is_store_key(name) => Err(ConfigError {
             key: name.into(),
             kind: ConfigErrorKind::ReadOnly,
-            reason: format!("is changed for one listener at a time: listener.name.NAME.{name}"),
+            reason: format!("must be changed per listener: use listener.name.NAME.{name}"),
         }),
         None if is_key_of_listener(name) => Err(ConfigError {
             key: name.into(),
             kind: ConfigErrorKind::ReadOnly,
-            reason: "cannot be changed while the broker runs: of a listener, only the keystore and the truststore can. Set it \
-                     in the broker's configuration file and restart the broker"
+            reason: "cannot be changed dynamically: only a listener's keystore and truststore can. \
+                 Set it in the broker's configuration file and restart the broker"
                 .into(),
         }),
         None if is_throttled_rate(name) || is_live(name) => Ok(()),
@@ -130,7 +131,9 @@ pub(crate) fn check_broker_alterable(name: &str) -> Result<(), ConfigError> {
         _ => Err(ConfigError {
             key: name.into(),
             kind: ConfigErrorKind::ReadOnly,
-            reason: "cannot be changed while the broker runs".into(),
+            reason: "cannot be changed dynamically: set it in the broker's configuration file and \
+                 restart the broker"
+                .into(),
         }),
     }
 }
@@ -152,7 +155,7 @@ pub(crate) fn alter_list(
     let kind = kind.ok_or_else(|| ConfigError::unknown(name, "topic"))?;
     if kind != Kind::List {
         let verb = if operation == Operation::Append { "append to" } else { "subtract from" };
-        return Err(ConfigError::value(name, format!("cannot {verb} it, its type is not list")));
+        return Err(ConfigError::value(name, format!("cannot {verb} it, because its type is not list")));
     }
     let read = |text| match value::parse(Kind::List, text) {
         Ok(Value::List(list)) => list,
@@ -188,7 +191,7 @@ mod tests {
         assert_eq!(kind(check_topic("min.insync.replicas", "0")), Err(ConfigErrorKind::Value));
         assert_eq!(kind(check_topic("cleanup.policy", "purge")), Err(ConfigErrorKind::Value));
         let error = check_topic("remote.storage.enable", "true").unwrap_err();
-        assert!(error.reason.contains("no remote storage"), "{error}");
+        assert!(error.reason.contains("tiered storage is not supported"), "{error}");
     }
 
     /// Goal: only defaults of topic keys change at run time, in the unit of the topic key.

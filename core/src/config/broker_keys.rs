@@ -24,35 +24,36 @@ static BROKER_KEYS: &[Key<Config>] = &[
         Int,
         Check::at_least(0),
         number!(verification_retry_max_ms: i64),
-        "How long a leader asks again whether a producer's transaction before has ended, in milliseconds."
+        "How long a leader retries while a producer's previous transaction is still completing, \
+         in milliseconds."
     ),
     row!(
         "add.partitions.to.txn.retry.backoff.ms",
         Int,
         Check::at_least(1),
         number!(verification_retry_backoff_ms: i64),
-        "How long a leader waits before it asks again about a transaction, in milliseconds."
+        "The backoff before a leader retries adding a partition to a transaction, in milliseconds."
     ),
     row!(
         "auto.create.topics.enable",
         Boolean,
         Check::Any,
         boolean!(auto_create_topics),
-        "Whether asking for the metadata of a topic creates it."
+        "Whether a metadata request for an unknown topic creates it."
     ),
     row!(
         "auto.leader.rebalance.enable",
         Boolean,
         Check::Any,
         boolean!(auto_leader_rebalance),
-        "Whether leaderships go back to the preferred replicas by themselves."
+        "Whether leadership moves back to the preferred replicas automatically."
     ),
     row!(
         "broker.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(broker_heartbeat_interval_ms: i64),
-        "How often a broker tells the controller that it lives, in milliseconds."
+        "The interval between a broker's heartbeats to the controller, in milliseconds."
     ),
     row!(
         "broker.rack",
@@ -62,14 +63,14 @@ static BROKER_KEYS: &[Key<Config>] = &[
             get: |c| c.rack.as_ref().map_or_else(String::new, ToString::to_string),
             set: |c, v| c.rack = Some(v.text()).filter(|rack| !rack.is_empty()).map(Into::into),
         },
-        "The failure domain this node stands in; replicas are spread over racks."
+        "The rack (failure domain) of this node; replicas are spread across racks."
     ),
     row!(
         "broker.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(broker_session_timeout_ms: i64),
-        "How long a broker may be silent before it is fenced, in milliseconds."
+        "The time without a heartbeat after which a broker is fenced, in milliseconds."
     ),
     row!(
         "cluster.id",
@@ -79,77 +80,80 @@ static BROKER_KEYS: &[Key<Config>] = &[
             get: |c| c.cluster_id.as_ref().map_or_else(String::new, ToString::to_string),
             set: |c, v| c.cluster_id = Some(v.text()).filter(|id| !id.is_empty()).map(Into::into),
         },
-        "The cluster the data directory must belong to; unset takes what is there or draws a new one."
+        "The id of the cluster that the data directory must belong to; if unset, the stored id is \
+         used or a new one is generated."
     ),
     row!(
         "connections.max.idle.ms",
         Long,
         Check::Any,
         number!(connections_max_idle_ms: i64),
-        "How long a connection may be silent before it is closed, in milliseconds."
+        "The idle time after which a connection is closed, in milliseconds."
     ),
     row!(
         "controlled.shutdown.enable",
         Boolean,
         Check::Any,
         boolean!(controlled_shutdown),
-        "Whether a broker that stops hands its leaderships over first."
+        "Whether a broker transfers its partition leadership before it stops."
     ),
     row!(
         "controller.quorum.election.backoff.max.ms",
         Int,
         Check::at_least(0),
         number!(quorum_election_backoff_max_ms: i64),
-        "The longest wait after a lost election before the next one, in milliseconds."
+        "The maximum backoff after a lost election, in milliseconds."
     ),
     row!(
         "controller.quorum.election.timeout.ms",
         Int,
         Check::at_least(1),
         number!(quorum_election_timeout_ms: i64),
-        "How long a voter without a leader waits before it stands for election, in milliseconds; up to twice as long."
+        "The time that a voter without a leader waits before it starts an election, in \
+         milliseconds; randomized up to twice this value."
     ),
     row!(
         "controller.quorum.fetch.max.bytes",
         Int,
         Check::at_least(1),
         number!(quorum_fetch_max_bytes: u32),
-        "The most bytes of the metadata log that one fetch returns; one whole batch is always allowed."
+        "The maximum bytes of the metadata log in one fetch response; one whole batch is always \
+         allowed."
     ),
     row!(
         "controller.quorum.fetch.snapshot.max.bytes",
         Int,
         Check::at_least(1),
         number!(quorum_fetch_snapshot_max_bytes: u32),
-        "The most bytes of a metadata snapshot that one fetch returns."
+        "The maximum bytes of a metadata snapshot in one fetch response."
     ),
     row!(
         "controller.quorum.fetch.timeout.ms",
         Int,
         Check::at_least(1),
         number!(quorum_fetch_timeout_ms: i64),
-        "How long a follower of the quorum waits for its leader, in milliseconds."
+        "The time that a quorum follower waits for a response from its leader, in milliseconds."
     ),
     row!(
         "controller.quorum.request.timeout.ms",
         Int,
         Check::at_least(1),
         number!(quorum_request_timeout_ms: i64),
-        "How long a node waits for an answer of the quorum, in milliseconds."
+        "The timeout of requests to the controller quorum, in milliseconds."
     ),
     row!(
         "controller.quorum.retry.backoff.ms",
         Int,
         Check::at_least(0),
         number!(quorum_retry_backoff_ms: i64),
-        "How long a node waits before it asks the quorum again, in milliseconds."
+        "The backoff before a request to the controller quorum is retried, in milliseconds."
     ),
     row!(
         "default.replication.factor",
         Short,
         Check::at_least(1),
         number!(default_replication_factor: i16),
-        "Replicas of a topic that is created without saying how many."
+        "The replication factor of topics that are created without one."
     ),
     row!(
         "delete.topic.enable",
@@ -163,28 +167,28 @@ static BROKER_KEYS: &[Key<Config>] = &[
         Int,
         Check::at_least(1024),
         number!(fetch_max_bytes: i32),
-        "The most bytes one fetch returns; one whole batch is always allowed."
+        "The maximum bytes in one fetch response; one whole batch is always allowed."
     ),
     row!(
         "klamm.connection.requests.max",
         Int,
         COUNT,
         number!(connection_requests_max: u32),
-        "How many requests of one connection are read ahead of their replies."
+        "The maximum number of in-flight requests per connection."
     ),
     row!(
         "klamm.console.enable",
         Boolean,
         Check::Any,
         boolean!(console),
-        "Whether there is a console for browsers where health and metrics are."
+        "Whether the web console is enabled."
     ),
     row!(
         "klamm.console.read.only",
         Boolean,
         Check::Any,
         boolean!(console_read_only),
-        "Whether the console shows the cluster without a way to change anything."
+        "Whether the web console is read-only."
     ),
     row!(
         "klamm.http.listener",
@@ -194,21 +198,22 @@ static BROKER_KEYS: &[Key<Config>] = &[
             get: |c| c.http_listener.as_ref().map_or_else(String::new, ToString::to_string),
             set: |c, v| c.http_listener = Address::parse(v.text()),
         },
-        "Where health, metrics and the console are served over HTTP, as HOST:PORT; empty for nowhere."
+        "The HOST:PORT at which health checks, metrics and the console are served over HTTP; \
+         empty disables them."
     ),
     row!(
         "klamm.logs.opened.at.once",
         Int,
         Check::Range { min: 1, max: i32::MAX as i64 },
         number!(logs_opened_at_once: u32),
-        "How many logs of new partitions a broker that serves opens at a time."
+        "The number of logs of new partitions that a running broker opens concurrently."
     ),
     row!(
         "klamm.read.chunk.bytes",
         Int,
         Check::Range { min: 4096, max: i32::MAX as i64 },
         number!(read_chunk_bytes: u32),
-        "How much recovery and fetches of old records read from a file at a time."
+        "The size of one file read during log recovery and fetches of old records, in bytes."
     ),
     row!(
         "klamm.scrub.bytes.per.second",
@@ -229,14 +234,15 @@ static BROKER_KEYS: &[Key<Config>] = &[
         Int,
         Check::at_least(0),
         number!(synced_checkpoint_interval_ms: i64),
-        "How soon after a sync it is written down how far a log is synced, in milliseconds; 0: with the other checkpoints only."
+        "The delay between a sync and the checkpoint of the synced offset, in milliseconds; 0 \
+         writes it only with the other checkpoints."
     ),
     row!(
         "klamm.tail.memory.bytes",
         Long,
         Check::at_least(0),
         number!(tail_memory_bytes: u64),
-        "How much of the logs' recent ends is kept in memory, all partitions together."
+        "The memory used to cache the most recent records of all partitions, in bytes."
     ),
     row!(
         "leader.imbalance.check.interval.seconds",
@@ -246,35 +252,37 @@ static BROKER_KEYS: &[Key<Config>] = &[
             get: |c| (c.leader_imbalance_check_interval_ms / 1000).to_string(),
             set: |c, v| c.leader_imbalance_check_interval_ms = v.number().saturating_mul(1000)
         },
-        "How often leaderships are held against the preferred replicas, in seconds."
+        "The interval between checks for leaders that are not the preferred replica, in seconds."
     ),
     row!(
         "log.cleaner.backoff.ms",
         Long,
         Check::at_least(0),
         number!(cleaner_backoff_ms: i64),
-        "How often logs are looked at for something to compact, in milliseconds."
+        "The interval between checks for logs to compact, in milliseconds."
     ),
     row!(
         "log.cleaner.dedupe.buffer.size",
         Long,
         Check::at_least(1),
         number!(cleaner_dedupe_buffer_bytes: u64),
-        "How much memory the keys of one compaction may take; a log with more is compacted in several passes."
+        "The memory for the keys of one compaction, in bytes; a log with more keys is compacted \
+         in several passes."
     ),
     row!(
         "log.cleaner.enable",
         Boolean,
         Check::Any,
         boolean!(cleaner_enable),
-        "Whether this broker compacts logs; without it, coordinators' logs grow without end."
+        "Whether this broker compacts logs; without compaction, internal topics grow without \
+         limit."
     ),
     row!(
         "log.cleaner.io.buffer.size",
         Int,
         Check::at_least(1),
         number!(cleaner_io_buffer_bytes: u32),
-        "How much compaction reads of a segment at a time."
+        "The size of one segment read during compaction, in bytes."
     ),
     row!(
         "log.dirs",
@@ -287,78 +295,80 @@ static BROKER_KEYS: &[Key<Config>] = &[
                 c.log_dirs = u16::try_from(c.log_dir_names.len()).unwrap_or(u16::MAX).max(1);
             },
         },
-        "Where records are kept, one directory per disk."
+        "The log directories, one per disk."
     ),
     row!(
         "log.flush.offset.checkpoint.interval.ms",
         Int,
         Check::at_least(1),
         number!(checkpoint_interval_ms: i64),
-        "How often recovery points and log start offsets are written, in milliseconds."
+        "The interval between checkpoints of recovery points and log start offsets, in \
+         milliseconds."
     ),
     row!(
         "log.retention.check.interval.ms",
         Long,
         Check::at_least(1),
         number!(retention_check_interval_ms: i64),
-        "How often segments are held against retention, in milliseconds."
+        "The interval between checks for segments that retention deletes, in milliseconds."
     ),
     row!(
         "max.incremental.fetch.session.cache.slots",
         Int,
         Check::Range { min: 0, max: i32::MAX as i64 },
         number!(fetch_session_slots: u32),
-        "How many fetch sessions are remembered."
+        "The maximum number of cached fetch sessions."
     ),
     row!(
         "max.request.partition.size.limit",
         Int,
         COUNT,
         number!(request_partition_limit: u32),
-        "The most partitions one DescribeTopicPartitions answers."
+        "The maximum number of partitions in one DescribeTopicPartitions response."
     ),
     row!(
         "metadata.log.max.record.bytes.between.snapshots",
         Long,
         Check::at_least(1),
         number!(metadata_snapshot_bytes: u64),
-        "How many bytes of metadata records lie between two snapshots at most."
+        "The maximum bytes of metadata records between two snapshots."
     ),
     row!(
         "metadata.log.max.snapshot.interval.ms",
         Long,
         Check::at_least(0),
         number!(metadata_snapshot_interval_ms: i64),
-        "How much time lies between two metadata snapshots at most, in milliseconds; 0 for no bound."
+        "The maximum time between two metadata snapshots, in milliseconds; 0 for no limit."
     ),
     row!(
         "metadata.max.idle.interval.ms",
         Int,
         Check::at_least(0),
         number!(metadata_idle_interval_ms: i64),
-        "How often an active controller writes a record when nothing else happens, in milliseconds; 0 for never."
+        "The interval at which an idle active controller writes a no-op record, in milliseconds; \
+         0 disables it."
     ),
-    row!("node.id", Int, Check::at_least(0), number!(node_id: i32), "The name of this node in its cluster."),
+    row!("node.id", Int, Check::at_least(0), number!(node_id: i32), "The id of this node in its cluster."),
     row!(
         "num.partitions",
         Int,
         Check::at_least(1),
         number!(num_partitions: i32),
-        "Partitions of a topic that is created without saying how many."
+        "The partition count of topics that are created without one."
     ),
     row!(
         "offset.metadata.max.bytes",
         Int,
         Check::Range { min: 0, max: i32::MAX as i64 },
         number!(offset_metadata_max_bytes: u32),
-        "The longest text a client may store with an offset."
+        "The maximum size of the metadata of an offset commit."
     ),
     row!(
         "offsets.retention.check.interval.ms",
         Long,
         Check::at_least(1),
         number!(offsets_retention_check_interval_ms: i64),
-        "How often committed offsets are held against their retention, in milliseconds."
+        "The interval between checks for expired committed offsets, in milliseconds."
     ),
     row!(
         "offsets.retention.minutes",
@@ -375,63 +385,63 @@ static BROKER_KEYS: &[Key<Config>] = &[
         Int,
         Check::at_least(1),
         number!(offsets_topic_partitions: i32),
-        "Partitions of the topic of committed offsets; only its creation looks at it."
+        "The partition count of __consumer_offsets; used only when the topic is created."
     ),
     row!(
         "offsets.topic.replication.factor",
         Short,
         Check::at_least(1),
         number!(offsets_topic_replication_factor: i16),
-        "Replicas of the topic of committed offsets; a node that is a whole cluster by itself has one."
+        "The replication factor of __consumer_offsets; a single-node cluster uses 1."
     ),
     row!(
         "offsets.topic.segment.bytes",
         Int,
         Check::at_least(1),
         number!(offsets_topic_segment_bytes: i32),
-        "Segment size of the topic of committed offsets."
+        "The segment size of __consumer_offsets."
     ),
     row!(
         "producer.id.expiration.ms",
         Int,
         Check::at_least(1),
         number!(producer_id_expiration_ms: i64),
-        "How long a partition remembers a silent producer, in milliseconds."
+        "The time after which a partition expires the id of an inactive producer, in milliseconds."
     ),
     row!(
         "replica.fetch.backoff.ms",
         Int,
         Check::at_least(0),
         number!(replica_fetch_backoff_ms: i64),
-        "How long a follower waits after an error before it fetches again, in milliseconds."
+        "The backoff before a follower retries a failed fetch, in milliseconds."
     ),
     row!(
         "replica.fetch.max.bytes",
         Int,
         Check::at_least(1),
         number!(replica_fetch_max_bytes: u32),
-        "The most bytes of one partition in a follower's fetch; one whole batch is always allowed."
+        "The maximum bytes per partition in a follower's fetch; one whole batch is always allowed."
     ),
     row!(
         "replica.fetch.min.bytes",
         Int,
         Check::at_least(0),
         number!(replica_fetch_min_bytes: i32),
-        "How many bytes a follower's fetch waits for."
+        "The minimum bytes that a follower's fetch waits for."
     ),
     row!(
         "replica.fetch.response.max.bytes",
         Int,
         Check::at_least(1),
         number!(replica_fetch_response_max_bytes: u32),
-        "The most bytes of one follower's fetch."
+        "The maximum bytes in a follower's fetch."
     ),
     row!(
         "replica.fetch.wait.max.ms",
         Int,
         Check::at_least(0),
         number!(replica_fetch_wait_max_ms: i32),
-        "How long a follower's fetch waits for bytes, in milliseconds."
+        "The maximum time that a follower's fetch waits for data, in milliseconds."
     ),
     row!(
         "replica.lag.time.max.ms",
@@ -455,126 +465,129 @@ static BROKER_KEYS: &[Key<Config>] = &[
                     if is_rack_aware { ReplicaSelector::RackAware } else { ReplicaSelector::Leader };
             },
         },
-        "Which replica serves consumers: the leader, or with Kafka's RackAwareReplicaSelector one in their rack."
+        "Selects the replica that consumers fetch from: the leader, or with \
+         RackAwareReplicaSelector a replica in their rack."
     ),
     row!(
         "request.timeout.ms",
         Int,
         Check::at_least(1),
         number!(request_timeout_ms: i64),
-        "How long a broker waits for an answer of another node, in milliseconds."
+        "The timeout of requests to other nodes, in milliseconds."
     ),
     row!(
         "share.coordinator.snapshot.update.records.per.snapshot",
         Int,
         Check::at_least(0),
         number!(share_updates_per_snapshot: u32),
-        "How many changes of a share group's state are written before it is written as a whole."
+        "The number of share group state updates between two snapshots."
     ),
     row!(
         "share.coordinator.state.topic.min.isr",
         Short,
         Check::at_least(1),
         number!(share_topic_min_isr: i32),
-        "Replicas of the topic of share groups' state that must be in sync; only its creation looks at it."
+        "The min.insync.replicas of __share_group_state; used only when the topic is created."
     ),
     row!(
         "share.coordinator.state.topic.num.partitions",
         Int,
         Check::at_least(1),
         number!(share_topic_partitions: i32),
-        "Partitions of the topic of share groups' state; only its creation looks at it."
+        "The partition count of __share_group_state; used only when the topic is created."
     ),
     row!(
         "share.coordinator.state.topic.replication.factor",
         Short,
         Check::at_least(1),
         number!(share_topic_replication_factor: i16),
-        "Replicas of the topic of share groups' state; a node that is a whole cluster by itself has one."
+        "The replication factor of __share_group_state; a single-node cluster uses 1."
     ),
     row!(
         "share.coordinator.state.topic.segment.bytes",
         Int,
         Check::at_least(1),
         number!(share_topic_segment_bytes: i32),
-        "Segment size of the topic of share groups' state; only its creation looks at it."
+        "The segment size of __share_group_state; used only when the topic is created."
     ),
     row!(
         "socket.request.max.bytes",
         Int,
         COUNT,
         number!(request_max_bytes: u32),
-        "The largest request that is read; a larger one closes the connection."
+        "The maximum size of a request; a larger one closes the connection."
     ),
     row!(
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         Int,
         Check::at_least(1),
         number!(transaction_timeout_check_interval_ms: i64),
-        "How often transactions are held against their timeout, in milliseconds."
+        "The interval between checks for transactions that have timed out, in milliseconds."
     ),
     row!(
         "transaction.max.timeout.ms",
         Int,
         Check::at_least(1),
         number!(transaction_max_timeout_ms: i32),
-        "The longest timeout a transactional producer may ask for, in milliseconds."
+        "The maximum transaction timeout that a producer may request, in milliseconds."
     ),
     row!(
         "transaction.partition.verification.enable",
         Boolean,
         Check::Any,
         boolean!(transaction_verification),
-        "Whether the coordinator is asked before a transaction begins in a partition."
+        "Whether a partition is verified to be part of a transaction before the transaction \
+         writes to it."
     ),
     row!(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         Int,
         Check::at_least(1),
         number!(transactional_id_check_interval_ms: i64),
-        "How often transactional ids are held against their expiration, in milliseconds."
+        "The interval between checks for expired transactional ids, in milliseconds."
     ),
     row!(
         "transaction.state.log.min.isr",
         Int,
         Check::at_least(1),
         number!(transaction_topic_min_isr: i32),
-        "Replicas of the topic of transactions that must be in sync; only its creation looks at it."
+        "The min.insync.replicas of __transaction_state; used only when the topic is created."
     ),
     row!(
         "transaction.state.log.num.partitions",
         Int,
         Check::at_least(1),
         number!(transaction_topic_partitions: i32),
-        "Partitions of the topic of transactions; only its creation looks at it."
+        "The partition count of __transaction_state; used only when the topic is created."
     ),
     row!(
         "transaction.state.log.replication.factor",
         Short,
         Check::at_least(1),
         number!(transaction_topic_replication_factor: i16),
-        "Replicas of the topic of transactions; a node that is a whole cluster by itself has one."
+        "The replication factor of __transaction_state; a single-node cluster uses 1."
     ),
     row!(
         "transaction.state.log.segment.bytes",
         Int,
         Check::at_least(1),
         number!(transaction_topic_segment_bytes: i32),
-        "Segment size of the topic of transactions."
+        "The segment size of __transaction_state."
     ),
     row!(
         "transactional.id.expiration.ms",
         Int,
         Check::at_least(1),
         number!(transactional_id_expiration_ms: i64),
-        "How long a transactional id that is not used is remembered, in milliseconds."
+        "The time after which an unused transactional id expires, in milliseconds."
     ),
     row!(
         "unclean.leader.election.interval.ms",
         Long,
         Check::at_least(1),
         number!(unclean_election_interval_ms: i64),
-        "How often partitions without a leader are looked at for an unclean election, in milliseconds."
+        "The interval between checks for offline partitions that need an unclean leader election, \
+         in milliseconds."
     ),
 ];
 

@@ -50,7 +50,7 @@ pub(super) fn read(given: &BTreeMap<Str, Str>, config: &mut Config) -> (Vec<Conf
         let Some(text) = given.get(key) else { continue };
         match text.parse::<i64>().ok().filter(|ms| *ms >= 1) {
             Some(ms) => *value = ms,
-            None => errors.push(ConfigError::value(key, format!("'{text}' is no whole number from 1 on"))),
+            None => errors.push(ConfigError::value(key, format!("'{text}' is not a positive integer"))),
         }
     }
     if let Some(key) = given.get(SECRET_KEY).filter(|key| !key.is_empty()) {
@@ -60,7 +60,8 @@ pub(super) fn read(given: &BTreeMap<Str, Str>, config: &mut Config) -> (Vec<Conf
         let listener = config.controller_listeners.first().filter(|_| !config.is_own_quorum());
         if let Some(name) = listener.filter(in_the_clear) {
             let reason = format!(
-                "is taken, and nobody will get a token: controllers make none over {name}, which speaks PLAINTEXT"
+                "is set, but no token can be created: controllers do not create tokens over \
+                 listener {name}, which uses PLAINTEXT"
             );
             warnings.push(ConfigError::value(SECRET_KEY, reason));
         }
@@ -103,6 +104,6 @@ mod tests {
         ];
         let warnings = read(&lines).expect("it is legal").warnings;
         let told: Vec<String> = warnings.into_iter().map(|warning| warning.reason).collect();
-        assert!(told.iter().any(|reason| reason.contains("over CONTROLLER")), "{told:?}");
+        assert!(told.iter().any(|reason| reason.contains("over listener CONTROLLER")), "{told:?}");
     }
 }

@@ -65,7 +65,7 @@ impl Entry {
     pub(crate) fn documentation(&self) -> Str {
         match self.without_effect {
             None => self.doc.into(),
-            Some(reason) => format!("{} It has no effect here: {reason}.", self.doc).trim_start().into(),
+            Some(reason) => format!("{} It has no effect in Klamm: {reason}.", self.doc).trim_start().into(),
         }
     }
 }
@@ -357,8 +357,8 @@ mod tests {
         assert_eq!(told("log.cleaner.threads"), (Some("2"), Source::Cluster));
         assert_eq!(told("log.cleaner.backoff.ms"), (Some("7"), Source::Cluster));
         assert_eq!(told("log.preallocate"), (Some("true"), Source::Static));
-        assert!(entry(&entries, "log.cleaner.threads").documentation().contains("no effect here"));
-        assert!(entry(&entries, "log.preallocate").documentation().contains("no effect here"));
+        assert!(entry(&entries, "log.cleaner.threads").documentation().contains("no effect in Klamm"));
+        assert!(entry(&entries, "log.preallocate").documentation().contains("no effect in Klamm"));
         assert!(!entry(&entries, "listeners").documentation().contains("no effect"));
     }
 

@@ -91,7 +91,7 @@ impl DriverSettings {
             "text" => Some(LogFormat::Text),
             "json" => Some(LogFormat::Json),
             _ => {
-                errors.push(ConfigError::value(LOG_FORMAT, format!("'{text}' is neither text nor json")));
+                errors.push(ConfigError::value(LOG_FORMAT, format!("'{text}' must be text or json")));
                 None
             }
         });

@@ -11,12 +11,18 @@ use super::topic_keys::topic_key_of_broker;
 
 /// Keys that count, and mean something else than in Kafka. Ordered by name.
 const DIFFERENCES: [(&str, &str); 6] = [
-    ("cluster.id", "Klamm's own key: in Kafka, only `kafka-storage format` says it"),
-    ("log.flush.interval.messages", "any bound makes topics 'synced', which is stronger"),
-    ("log.flush.interval.ms", "any bound makes topics 'synced', which is stronger"),
-    ("log.flush.scheduler.interval.ms", "any bound makes topics 'synced', which is stronger"),
-    ("num.io.threads", "threads that read, sync and compute; the logic of a node has one of its own"),
-    ("num.network.threads", "threads of all listeners together"),
+    ("cluster.id", "Klamm-specific key: Kafka sets it only with `kafka-storage format`"),
+    (
+        "log.flush.interval.messages",
+        "any limit sets the flush policy of topics to 'synced', which is stronger",
+    ),
+    ("log.flush.interval.ms", "any limit sets the flush policy of topics to 'synced', which is stronger"),
+    (
+        "log.flush.scheduler.interval.ms",
+        "any limit sets the flush policy of topics to 'synced', which is stronger",
+    ),
+    ("num.io.threads", "threads for disk I/O and computation; requests are handled on one separate thread"),
+    ("num.network.threads", "the total for all listeners"),
 ];
 
 impl Settings {
@@ -24,7 +30,7 @@ impl Settings {
     /// nothing to add.
     pub fn comes_to(&self, key: &str) -> String {
         let difference = DIFFERENCES.iter().find(|(name, _)| *name == key).map(|(_, text)| *text);
-        let own = || key.starts_with("klamm.").then_some("Klamm's own key");
+        let own = || key.starts_with("klamm.").then_some("Klamm-specific key");
         let parts = [self.value_of(key), difference.or_else(own).map(String::from)];
         parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
@@ -35,13 +41,13 @@ impl Settings {
         if let Some((row, broker)) = topic_key_of_broker(key) {
             let value = (row.key.access.get)(&self.config.topic);
             let is_more = broker.unit != 1 || row.broker.len() > 1 || !value.eq_ignore_ascii_case(given);
-            return is_more.then(|| format!("topics have {}={value}", row.key.name));
+            return is_more.then(|| format!("topic default {}={value}", row.key.name));
         }
         if let Some(row) = broker_key(key) {
             let value = (row.access.get)(&self.config);
             // Lists are written without white space, and that is all the same.
             let is_same = value.replace(' ', "").eq_ignore_ascii_case(&given.replace(' ', ""));
-            return (!is_same && key != "log.dirs").then(|| format!("taken as {value}"));
+            return (!is_same && key != "log.dirs").then(|| format!("effective value {value}"));
         }
         match key {
             "listeners" => Some(
@@ -61,8 +67,8 @@ impl Settings {
             "for clients"
         };
         let told = told.map(|told| match self.without_host.contains(&told.name) {
-            true => format!("told as this machine's name:{}", told.advertised_port),
-            false => format!("told as {}:{}", told.advertised_host, told.advertised_port),
+            true => format!("advertised as this machine's host name, port {}", told.advertised_port),
+            false => format!("advertised as {}:{}", told.advertised_host, told.advertised_port),
         });
         format!("{} {what} at {host}:{}, {}", endpoint.name, endpoint.port, told.unwrap_or_default())
     }
@@ -87,11 +93,11 @@ mod tests {
         ];
         let settings = Settings::from_properties(Config::default(), properties).expect("legal");
         for (key, text) in [
-            ("log.retention.hours", "topics have retention.ms=180000"),
+            ("log.retention.hours", "topic default retention.ms=180000"),
             ("num.partitions", ""),
             ("compression.type", ""),
-            ("group.consumer.assignors", "taken as range"),
-            ("listeners", "IN for clients at *:9092, told as this machine's name:9092"),
+            ("group.consumer.assignors", "effective value range"),
+            ("listeners", "IN for clients at *:9092, advertised as this machine's host name, port 9092"),
         ] {
             assert_eq!(settings.comes_to(key), text, "{key}");
         }

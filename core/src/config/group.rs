@@ -83,28 +83,29 @@ static GROUP_KEYS: [Key<GroupConfig>; 17] = [
         kind: Kind::Int,
         check: Check::at_least(0),
         access: number!(assignment_interval_ms: i64),
-        doc: "The shortest time between two target assignments, in milliseconds.",
+        doc: "The minimum interval between two target assignments, in milliseconds.",
     },
     Key {
         name: "consumer.heartbeat.interval.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(heartbeat_interval_ms: i32),
-        doc: "How often members are told to send heartbeats, in milliseconds.",
+        doc: "The heartbeat interval of members, in milliseconds.",
     },
     Key {
         name: "consumer.session.timeout.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(session_timeout_ms: i32),
-        doc: "How long a member may be silent, in milliseconds.",
+        doc: "The session timeout of members, in milliseconds.",
     },
     Key {
         name: "share.assignment.interval.ms",
         kind: Kind::Int,
         check: Check::at_least(0),
         access: number!(share_assignment_interval_ms: i64),
-        doc: "The shortest time between two target assignments of a share group, in milliseconds.",
+        doc: "The minimum interval between two target assignments of a share group, in \
+             milliseconds.",
     },
     Key {
         name: "share.auto.offset.reset",
@@ -120,22 +121,22 @@ static GROUP_KEYS: [Key<GroupConfig>; 17] = [
                 config.share_offset_reset = OffsetReset::parse(value.text()).unwrap_or_default();
             },
         },
-        doc: "Where a share group begins in a partition that it has not read yet: earliest, latest, or by_duration: and how far back, \
-              as in by_duration:PT1H.",
+        doc: "The start offset of a share group in a partition that it has not read yet: earliest, \
+             latest, or by_duration: with a duration, such as by_duration:PT1H.",
     },
     Key {
         name: "share.delivery.count.limit",
         kind: Kind::Int,
         check: Check::at_least(2),
         access: number!(share_delivery_count_limit: i16),
-        doc: "How often a record is given to members of a share group before it is archived.",
+        doc: "The maximum number of delivery attempts before a share group archives a record.",
     },
     Key {
         name: "share.heartbeat.interval.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(share_heartbeat_interval_ms: i32),
-        doc: "How often members of a share group are told to send heartbeats, in milliseconds.",
+        doc: "The heartbeat interval of share group members, in milliseconds.",
     },
     Key {
         name: "share.isolation.level",
@@ -148,70 +149,72 @@ static GROUP_KEYS: [Key<GroupConfig>; 17] = [
             },
             set: |config, value| config.share_read_committed = value.text() == "read_committed",
         },
-        doc: "Whether a share group is given records of transactions that are not committed.",
+        doc: "Whether a share group receives records of uncommitted transactions.",
     },
     Key {
         name: "share.partition.max.record.locks",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(share_record_locks_max: u32),
-        doc: "The most records of a partition that a share group may have begun and not finished.",
+        doc: "The maximum number of in-flight records of a share group per partition.",
     },
     Key {
         name: "share.record.lock.duration.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(share_record_lock_ms: i64),
-        doc: "How long a record is kept for the member that it was given to, in milliseconds.",
+        doc: "The duration of a member's acquisition lock on a record, in milliseconds.",
     },
     Key {
         name: "share.renew.acknowledge.enable",
         kind: Kind::Boolean,
         check: Check::Any,
         access: boolean!(share_renew),
-        doc: "Whether members may keep records for longer by asking for it.",
+        doc: "Whether members may renew their acquisition locks.",
     },
     Key {
         name: "share.session.timeout.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(share_session_timeout_ms: i32),
-        doc: "How long a member of a share group may be silent, in milliseconds.",
+        doc: "The session timeout of share group members, in milliseconds.",
     },
     Key {
         name: "streams.assignment.interval.ms",
         kind: Kind::Int,
         check: Check::at_least(0),
         access: number!(streams_assignment_interval_ms: i64),
-        doc: "The shortest time between two target assignments of a streams group, in milliseconds.",
+        doc: "The minimum interval between two target assignments of a streams group, in \
+             milliseconds.",
     },
     Key {
         name: "streams.heartbeat.interval.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(streams_heartbeat_interval_ms: i32),
-        doc: "How often members of a streams group are told to send heartbeats, in milliseconds.",
+        doc: "The heartbeat interval of streams group members, in milliseconds.",
     },
     Key {
         name: "streams.initial.rebalance.delay.ms",
         kind: Kind::Int,
         check: Check::at_least(0),
         access: number!(streams_initial_rebalance_delay_ms: i64),
-        doc: "How long a streams group that was empty waits for more members before it assigns anything, in milliseconds.",
+        doc: "The time that a previously empty streams group waits for more members before its \
+             first assignment, in milliseconds.",
     },
     Key {
         name: "streams.num.standby.replicas",
         kind: Kind::Int,
         check: Check::at_least(0),
         access: number!(streams_num_standby_replicas: i32),
-        doc: "How many members beside the one that works keep a copy of a task's state.",
+        doc: "The number of standby replicas of each task.",
     },
     Key {
         name: "streams.session.timeout.ms",
         kind: Kind::Int,
         check: Check::at_least(1),
         access: number!(streams_session_timeout_ms: i32),
-        doc: "How long a member of a streams group may be silent, in milliseconds.",
+        doc: "The session timeout of streams group members, in milliseconds.",
     },
 ];
 
@@ -307,8 +310,10 @@ pub(super) fn contradictions(config: &Config, given: &Overrides) -> Vec<ConfigEr
     }
     let GroupConfig { session_timeout_ms: session, heartbeat_interval_ms: heartbeat, .. } = own;
     if heartbeat >= session {
-        let reason =
-            format!("{heartbeat} is not below group.consumer.session.timeout.ms, which is {session}");
+        let reason = format!(
+            "{heartbeat} must be less than group.consumer.session.timeout.ms, which is \
+                 {session}"
+        );
         errors.push(ConfigError::value("group.consumer.heartbeat.interval.ms", reason));
     }
     errors

@@ -22,7 +22,7 @@ pub(super) static GROUP_BROKER_KEYS: &[Key<Config>] = &[
         Int,
         Check::at_least(0),
         number!(group_consumer_assignment_interval_ms: i64),
-        "The shortest time between two target assignments of a group of the consumer protocol, in milliseconds."
+        "The minimum interval between two target assignments of a consumer group, in milliseconds."
     ),
     row!(
         "group.consumer.assignors",
@@ -32,42 +32,42 @@ pub(super) static GROUP_BROKER_KEYS: &[Key<Config>] = &[
             get: |c| join(&c.group_consumer_assignors),
             set: |c, v| c.group_consumer_assignors = v.list().iter().map(assignor).collect(),
         },
-        "The assignors that members of the consumer protocol may ask for, the default first."
+        "The server-side assignors of the consumer protocol; the first is the default."
     ),
     row!(
         "group.consumer.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_heartbeat_interval_ms: i32),
-        "How often members of the consumer protocol are told to send heartbeats, in milliseconds."
+        "The heartbeat interval of members that use the consumer protocol, in milliseconds."
     ),
     row!(
         "group.consumer.max.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_consumer_max_assignment_interval_ms: i64),
-        "The longest time between two target assignments that a group may set for itself, in milliseconds."
+        "The maximum assignment interval that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.max.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_max_heartbeat_interval_ms: i64),
-        "The longest heartbeat interval that a group may set for itself, in milliseconds."
+        "The maximum heartbeat interval that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.max.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_max_session_timeout_ms: i64),
-        "The longest session timeout that a group may set for itself, in milliseconds."
+        "The maximum session timeout that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.max.size",
         Int,
         COUNT,
         number!(group_consumer_max_size: u32),
-        "The most members a group of the consumer protocol may have."
+        "The maximum number of members of a group that uses the consumer protocol."
     ),
     row!(
         "group.consumer.migration.policy",
@@ -84,288 +84,305 @@ pub(super) static GROUP_BROKER_KEYS: &[Key<Config>] = &[
                 c.group_consumer_migration_policy = found.expect("the name was checked").1;
             },
         },
-        "Which groups with members may change between the classic and the consumer protocol."
+        "The directions in which a non-empty group may migrate between the classic and the \
+         consumer protocol."
     ),
     row!(
         "group.consumer.min.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_consumer_min_assignment_interval_ms: i64),
-        "The shortest time between two target assignments that a group may set for itself, in milliseconds."
+        "The minimum assignment interval that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.min.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_min_heartbeat_interval_ms: i64),
-        "The shortest heartbeat interval that a group may set for itself, in milliseconds."
+        "The minimum heartbeat interval that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.min.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_min_session_timeout_ms: i64),
-        "The shortest session timeout that a group may set for itself, in milliseconds."
+        "The minimum session timeout that can be configured for a group, in milliseconds."
     ),
     row!(
         "group.consumer.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_consumer_session_timeout_ms: i32),
-        "How long a member of the consumer protocol may be silent, in milliseconds."
+        "The session timeout of members that use the consumer protocol, in milliseconds."
     ),
     row!(
         "group.initial.rebalance.delay.ms",
         Int,
         Check::at_least(0),
         number!(group_initial_rebalance_delay_ms: i64),
-        "How long a group that was empty waits for more members, in milliseconds."
+        "The time that a previously empty group waits for more members before its first \
+         rebalance, in milliseconds."
     ),
     row!(
         "group.max.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_max_session_timeout_ms: i32),
-        "The longest session timeout a member may ask for, in milliseconds."
+        "The maximum session timeout that a member may request, in milliseconds."
     ),
-    row!("group.max.size", Int, COUNT, number!(group_max_size: u32), "The most members a group may have."),
+    row!(
+        "group.max.size",
+        Int,
+        COUNT,
+        number!(group_max_size: u32),
+        "The maximum number of members of a group."
+    ),
     row!(
         "group.min.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_min_session_timeout_ms: i32),
-        "The shortest session timeout a member may ask for, in milliseconds."
+        "The minimum session timeout that a member may request, in milliseconds."
     ),
     row!(
         "group.share.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_share_assignment_interval_ms: i64),
-        "The shortest time between two target assignments of a share group, in milliseconds."
+        "The minimum interval between two target assignments of a share group, in milliseconds."
     ),
     row!(
         "group.share.delivery.count.limit",
         Int,
         Check::Range { min: 1, max: i16::MAX as i64 },
         number!(share_delivery_count_limit: i16),
-        "How often a record is given to members of a share group before it is archived."
+        "The maximum number of delivery attempts before a share group archives a record."
     ),
     row!(
         "group.share.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_share_heartbeat_interval_ms: i32),
-        "How often members of share groups are told to send heartbeats, in milliseconds."
+        "The heartbeat interval of share group members, in milliseconds."
     ),
     row!(
         "group.share.max.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_share_max_assignment_interval_ms: i64),
-        "The longest time between two target assignments that a share group may set for itself, in milliseconds."
+        "The maximum assignment interval that can be configured for a share group, in \
+         milliseconds."
     ),
     row!(
         "group.share.max.delivery.count.limit",
         Int,
         Check::at_least(1),
         number!(group_share_max_delivery_count_limit: i64),
-        "The largest number of deliveries of a record that a share group may set for itself."
+        "The maximum delivery count limit that can be configured for a share group."
     ),
     row!(
         "group.share.max.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_share_max_heartbeat_interval_ms: i64),
-        "The longest heartbeat interval that a share group may set for itself, in milliseconds."
+        "The maximum heartbeat interval that can be configured for a share group, in milliseconds."
     ),
     row!(
         "group.share.max.partition.max.record.locks",
         Int,
         Check::at_least(1),
         number!(group_share_max_partition_max_record_locks: i64),
-        "The largest number of records begun and not finished in a partition that a share group may set for itself."
+        "The maximum limit of record locks per partition that can be configured for a share group."
     ),
     row!(
         "group.share.max.record.lock.duration.ms",
         Int,
         Check::at_least(1),
         number!(group_share_max_record_lock_duration_ms: i64),
-        "The longest time a member may keep a record that a share group may set for itself, in milliseconds."
+        "The maximum record lock duration that can be configured for a share group, in \
+         milliseconds."
     ),
     row!(
         "group.share.max.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_share_max_session_timeout_ms: i64),
-        "The longest session timeout that a share group may set for itself, in milliseconds."
+        "The maximum session timeout that can be configured for a share group, in milliseconds."
     ),
     row!(
         "group.share.max.share.sessions",
         Int,
         COUNT,
         number!(share_sessions_max: u32),
-        "The most share sessions a broker keeps."
+        "The maximum number of share sessions per broker."
     ),
     row!(
         "group.share.max.size",
         Int,
         COUNT,
         number!(group_share_max_size: u32),
-        "The most members a share group may have."
+        "The maximum number of members of a share group."
     ),
     row!(
         "group.share.min.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_share_min_assignment_interval_ms: i64),
-        "The shortest time between two target assignments that a share group may set for itself, in milliseconds."
+        "The minimum assignment interval that can be configured for a share group, in \
+         milliseconds."
     ),
     row!(
         "group.share.min.delivery.count.limit",
         Int,
         Check::at_least(1),
         number!(group_share_min_delivery_count_limit: i64),
-        "The smallest number of deliveries of a record that a share group may set for itself."
+        "The minimum delivery count limit that can be configured for a share group."
     ),
     row!(
         "group.share.min.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_share_min_heartbeat_interval_ms: i64),
-        "The shortest heartbeat interval that a share group may set for itself, in milliseconds."
+        "The minimum heartbeat interval that can be configured for a share group, in milliseconds."
     ),
     row!(
         "group.share.min.partition.max.record.locks",
         Int,
         Check::at_least(1),
         number!(group_share_min_partition_max_record_locks: i64),
-        "The smallest number of records begun and not finished in a partition that a share group may set for itself."
+        "The minimum limit of record locks per partition that can be configured for a share group."
     ),
     row!(
         "group.share.min.record.lock.duration.ms",
         Int,
         Check::at_least(1),
         number!(group_share_min_record_lock_duration_ms: i64),
-        "The shortest time a member may keep a record that a share group may set for itself, in milliseconds."
+        "The minimum record lock duration that can be configured for a share group, in \
+         milliseconds."
     ),
     row!(
         "group.share.min.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_share_min_session_timeout_ms: i64),
-        "The shortest session timeout that a share group may set for itself, in milliseconds."
+        "The minimum session timeout that can be configured for a share group, in milliseconds."
     ),
     row!(
         "group.share.partition.max.record.locks",
         Int,
         COUNT,
         number!(share_record_locks_max: u32),
-        "The most records of a partition that a share group may have begun and not finished."
+        "The maximum number of in-flight records of a share group per partition."
     ),
     row!(
         "group.share.record.lock.duration.ms",
         Int,
         Check::at_least(1),
         number!(share_record_lock_ms: i64),
-        "How long a record is kept for the member of a share group that it was given to, in milliseconds."
+        "The duration of a share group member's acquisition lock on a record, in milliseconds."
     ),
     row!(
         "group.share.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_share_session_timeout_ms: i32),
-        "How long a member of a share group may be silent, in milliseconds."
+        "The session timeout of share group members, in milliseconds."
     ),
     row!(
         "group.streams.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_streams_assignment_interval_ms: i64),
-        "The shortest time between two assignments of a streams group, in milliseconds."
+        "The minimum interval between two assignments of a streams group, in milliseconds."
     ),
     row!(
         "group.streams.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_heartbeat_interval_ms: i32),
-        "How often members of streams groups are told to send heartbeats, in milliseconds."
+        "The heartbeat interval of streams group members, in milliseconds."
     ),
     row!(
         "group.streams.initial.rebalance.delay.ms",
         Int,
         Check::at_least(0),
         number!(group_streams_initial_rebalance_delay_ms: i64),
-        "How long a streams group that was empty waits for more members, in milliseconds."
+        "The time that a previously empty streams group waits for more members before its first \
+         assignment, in milliseconds."
     ),
     row!(
         "group.streams.max.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_streams_max_assignment_interval_ms: i64),
-        "The longest time between two target assignments that a streams group may set for itself, in milliseconds."
+        "The maximum assignment interval that can be configured for a streams group, in \
+         milliseconds."
     ),
     row!(
         "group.streams.max.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_max_heartbeat_interval_ms: i64),
-        "The longest heartbeat interval that a streams group may set for itself, in milliseconds."
+        "The maximum heartbeat interval that can be configured for a streams group, in \
+         milliseconds."
     ),
     row!(
         "group.streams.max.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_max_session_timeout_ms: i64),
-        "The longest session timeout that a streams group may set for itself, in milliseconds."
+        "The maximum session timeout that can be configured for a streams group, in milliseconds."
     ),
     row!(
         "group.streams.max.size",
         Int,
         COUNT,
         number!(group_streams_max_size: u32),
-        "The most members a streams group may have."
+        "The maximum number of members of a streams group."
     ),
     row!(
         "group.streams.max.standby.replicas",
         Int,
         Check::at_least(0),
         number!(group_streams_max_standby_replicas: i32),
-        "The most copies that may be kept of the state of a task."
+        "The maximum number of standby replicas that can be configured for a streams group."
     ),
     row!(
         "group.streams.min.assignment.interval.ms",
         Int,
         Check::at_least(0),
         number!(group_streams_min_assignment_interval_ms: i64),
-        "The shortest time between two target assignments that a streams group may set for itself, in milliseconds."
+        "The minimum assignment interval that can be configured for a streams group, in \
+         milliseconds."
     ),
     row!(
         "group.streams.min.heartbeat.interval.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_min_heartbeat_interval_ms: i64),
-        "The shortest heartbeat interval that a streams group may set for itself, in milliseconds."
+        "The minimum heartbeat interval that can be configured for a streams group, in \
+         milliseconds."
     ),
     row!(
         "group.streams.min.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_min_session_timeout_ms: i64),
-        "The shortest session timeout that a streams group may set for itself, in milliseconds."
+        "The minimum session timeout that can be configured for a streams group, in milliseconds."
     ),
     row!(
         "group.streams.num.standby.replicas",
         Int,
         Check::at_least(0),
         number!(group_streams_num_standby_replicas: i32),
-        "How many copies of the state of each task of a streams group are kept."
+        "The number of standby replicas of each task of a streams group."
     ),
     row!(
         "group.streams.session.timeout.ms",
         Int,
         Check::at_least(1),
         number!(group_streams_session_timeout_ms: i32),
-        "How long a member of a streams group may be silent, in milliseconds."
+        "The session timeout of streams group members, in milliseconds."
     ),
 ];
 

@@ -181,7 +181,7 @@ pub(super) static HTTP_KEYS: &[Key<Config>] = &[
         Int,
         at_least(0),
         count!(metrics_groups_max),
-        "How many groups /metrics reports at most; 0 leaves group metrics out."
+        "The maximum number of groups in /metrics; 0 disables group metrics."
     ),
 ];
 
@@ -283,7 +283,7 @@ impl<'a> Prefixed<'a> {
         }
         match self.own(ENABLE).map(|(name, text)| (parse_boolean(text), name, text)) {
             None | Some((Some(true), ..)) => {}
-            Some((None, name, text)) => refuse(&name, format!("'{text}' is neither true nor false")),
+            Some((None, name, text)) => refuse(&name, format!("'{text}' must be true or false")),
             Some((Some(false), name, _)) => {
                 if let Some((other, _)) = self.keys().find(|(_, key)| key != ENABLE) {
                     refuse(

@@ -50,7 +50,7 @@ impl KnownKey {
         parse(self.kind, text).map_err(|reason| ConfigError::value(self.name, reason))?;
         match self.fate {
             Refused(reason) if !text.is_empty() && !text.eq_ignore_ascii_case(self.default) => {
-                Err(ConfigError::value(self.name, alloc::format!("'{text}' is refused: {reason}")))
+                Err(ConfigError::value(self.name, alloc::format!("'{text}' is not supported: {reason}")))
             }
             _ => Ok(()),
         }
@@ -65,14 +65,14 @@ pub(crate) fn known_key(name: &str) -> Option<&'static KnownKey> {
 /// Why a key that is in none of the tables changes nothing: those for one listener, for plug-ins, and those of older releases.
 pub(super) fn known_otherwise(name: &str) -> Option<&'static str> {
     if OLD_KEYS.contains(&name) || name.starts_with("zookeeper.") || name.starts_with("password.encoder.") {
-        return Some("Kafka 4 does not have it any more");
+        return Some("it was removed in Kafka 4");
     }
     if name.starts_with("rsm.config.") || name.starts_with("rlmm.config.") {
         return Some(NO_TIERING);
     }
     match key_of_listener(name)?.fate {
         Ignored(reason) | Refused(reason) => Some(reason),
-        Read(_) => Some("it counts for all listeners together, without listener.name.*"),
+        Read(_) => Some("it applies to all listeners together, without a listener.name.* prefix"),
         OfListener(_) => None,
     }
 }
@@ -111,31 +111,32 @@ const OLD_KEYS: [&str; 19] = [
     "reserved.broker.max.id",
 ];
 
-const CHUNKS: &str = "klamm.read.chunk.bytes says how much is read at a time";
-const ELEVEN_SECONDS: &str = "bounds of replication are measured over eleven seconds";
-const INTERNAL: &str = "it is for the insides of Kafka";
-const JAAS_OF_ONE: &str = "it needs listener.name.NAME.MECHANISM. in front, as in Kafka";
-const LINGER: &str = "what comes while the disk syncs is written together, and nothing waits for more";
-const NOT_COMPRESSED: &str = "records of coordinators are not compressed";
-const NO_CLASS: &str = "no Java class is loaded that could speak TLS";
-const NO_BUFFERS: &str = "no buffers are kept for coordinators";
-const NO_LOGIN_CLASSES: &str = "no Java class is loaded that could decide who is let in";
-const NO_POLICIES: &str = "no Java class is loaded, and nobody would keep to its policy";
-const NO_POOL: &str = "there is no such pool of threads here";
-const NO_PURGATORY: &str = "requests that wait are looked at when they can be answered";
-const QUOTA_WINDOW: &str = "rates of clients are measured over eleven seconds";
-const NO_REPORTERS: &str = "no Java class is loaded that could report figures";
-const NO_TIERING: &str = "there is no remote storage";
-const NO_TIMEOUT: &str = "the answer comes with the last replica that has to have it, or with a new leader";
-const ONE_BOUND: &str = "connections are bounded all together, by max.connections";
-const ONE_CHECKPOINT: &str = "log.flush.offset.checkpoint.interval.ms counts for all checkpoints";
-const ONE_CLEANER: &str = "one log is compacted at a time, by one thread";
-const ONE_CONNECTION: &str = "nodes have one connection for each purpose";
-const QUEUES: &str = "klamm.connection.requests.max bounds what waits";
-const RENEWED: &str = "logins are renewed in time without it";
-const RUSTLS: &str = "TLS is not Java's here, and has no such parts";
-const SNAPSHOTS: &str = "the metadata log is cut at its snapshots";
-const SYSTEM: &str = "the operating system decides";
+const CHUNKS: &str = "klamm.read.chunk.bytes sets the read size";
+const ELEVEN_SECONDS: &str = "replication quotas are measured over a fixed window of 11 seconds";
+const INTERNAL: &str = "it is internal to Apache Kafka";
+const JAAS_OF_ONE: &str = "it needs the prefix listener.name.NAME.MECHANISM., as in Kafka";
+const LINGER: &str = "records that arrive during a sync are written together, without a linger time";
+const NOT_COMPRESSED: &str = "coordinator records are not compressed";
+const NO_CLASS: &str = "Klamm cannot load a Java TLS implementation";
+const NO_BUFFERS: &str = "coordinators do not cache buffers";
+const NO_LOGIN_CLASSES: &str = "Klamm cannot load Java authentication classes";
+const NO_POLICIES: &str = "Klamm cannot load Java classes, so the policy would not be enforced";
+const NO_POOL: &str = "Klamm has no such thread pool";
+const NO_PURGATORY: &str = "delayed requests are completed by events, and need no purging";
+const QUOTA_WINDOW: &str = "client quotas are measured over a fixed window of 11 seconds";
+const NO_REPORTERS: &str = "Klamm cannot load Java metrics reporters";
+const NO_TIERING: &str = "tiered storage is not supported";
+const NO_TIMEOUT: &str =
+    "the response is sent when the required replicas have the record, or when the leader changes";
+const ONE_BOUND: &str = "only the total number of connections is limited, by max.connections";
+const ONE_CHECKPOINT: &str = "log.flush.offset.checkpoint.interval.ms applies to all checkpoints";
+const ONE_CLEANER: &str = "one thread compacts one log at a time";
+const ONE_CONNECTION: &str = "nodes use one connection for each purpose";
+const QUEUES: &str = "klamm.connection.requests.max limits queued requests";
+const RENEWED: &str = "credentials are renewed in time without it";
+const RUSTLS: &str = "it is specific to Java's TLS implementation";
+const SNAPSHOTS: &str = "the metadata log is deleted up to its snapshots";
+const SYSTEM: &str = "the operating system's default is used";
 
 /// Fixed at start, in Kafka, too, or changed there for each broker alone.
 const fn fixed(name: &'static str, kind: Kind, default: &'static str, fate: Fate) -> KnownKey {
@@ -153,50 +154,48 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "advertised.listeners",
         List,
         "null",
-        Read("Where clients are told to find this node; its listeners as they stand if not given."),
+        Read("The addresses that clients are given for this node; defaults to listeners."),
     ),
     fixed(
         "allow.everyone.if.no.acl.found",
         Boolean,
         "false",
-        Read("Whether everybody may do everything with what no access rule is about."),
+        Read("Whether all users may access a resource that has no ACL."),
     ),
     fixed("alter.config.policy.class.name", Class, "null", Refused(NO_POLICIES)),
     fixed("alter.log.dirs.replication.quota.window.num", Int, "11", Ignored(ELEVEN_SECONDS)),
     fixed("alter.log.dirs.replication.quota.window.size.seconds", Int, "1", Ignored(ELEVEN_SECONDS)),
-    fixed(
-        "authorizer.class.name",
-        String,
-        "",
-        Read("Who decides what clients may do; empty: they may do everything."),
-    ),
+    fixed("authorizer.class.name", String, "", Read("The authorizer; if empty, all operations are allowed.")),
     live("background.threads", Int, "10", Ignored(NO_POOL)),
     fixed("broker.id", Int, "-1", Read("The old name of node.id.")),
-    fixed(
-        "client.quota.callback.class",
-        Class,
-        "null",
-        Refused("no Java class is loaded that could decide about quotas"),
-    ),
+    fixed("client.quota.callback.class", Class, "null", Refused("Klamm cannot load Java quota callbacks")),
     live(
         "config.providers",
         List,
         "",
-        Read("Who resolves variables such as ${env:NAME} in the configuration file."),
+        Read("The providers that resolve variables such as ${env:NAME} in the configuration file."),
     ),
     fixed(
         "connection.failed.authentication.delay.ms",
         Int,
         "100",
-        Read("How long a failed login waits for its answer."),
+        Read("The delay before the response to a failed authentication, in milliseconds."),
     ),
     fixed(
         "connections.max.reauth.ms",
         Long,
         "0",
-        Read("How long a login counts; 0: as long as its connection."),
+        Read(
+            "The time after which a connection must re-authenticate, in milliseconds; 0 disables \
+             re-authentication.",
+        ),
     ),
-    fixed("controller.listener.names", List, "null", Read("The listeners by which controllers are found.")),
+    fixed(
+        "controller.listener.names",
+        List,
+        "null",
+        Read("The names of the listeners that controllers use."),
+    ),
     fixed("controller.performance.always.log.threshold.ms", Long, "2000", Ignored(INTERNAL)),
     fixed("controller.performance.sample.period.ms", Long, "60000", Ignored(INTERNAL)),
     fixed("controller.quorum.append.linger.ms", Int, "25", Ignored(LINGER)),
@@ -204,53 +203,61 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "controller.quorum.auto.join.enable",
         Boolean,
         "false",
-        Ignored("a controller is added with `klamm cluster add-controller`"),
+        Ignored("add controllers with `klamm cluster add-controller`"),
     ),
     fixed(
         "controller.quorum.bootstrap.servers",
         List,
         "",
-        Read("Where to ask for the quorum when no voter is known."),
+        Read("The addresses used to discover the controller quorum when no voter is known."),
     ),
-    fixed("controller.quorum.voters", List, "", Read("Who votes in the metadata quorum.")),
+    fixed("controller.quorum.voters", List, "", Read("The voters of the controller quorum.")),
     fixed("controller.quota.window.num", Int, "11", Ignored(QUOTA_WINDOW)),
     fixed("controller.quota.window.size.seconds", Int, "1", Ignored(QUOTA_WINDOW)),
     fixed("controller.socket.timeout.ms", Int, "30000", Ignored(ONE_CONNECTION)),
-    fixed("cordoned.log.dirs", List, "", Refused("no directory can be closed to new partitions yet")),
+    fixed("cordoned.log.dirs", List, "", Refused("log directories cannot be cordoned yet")),
     fixed("create.topic.policy.class.name", Class, "null", Refused(NO_POLICIES)),
     fixed(
         "delegation.token.expiry.check.interval.ms",
         Long,
         "3600000",
-        Read("How often delegation tokens that have ended are removed."),
+        Read("The interval at which expired delegation tokens are removed."),
     ),
     fixed(
         "delegation.token.expiry.time.ms",
         Long,
         "86400000",
-        Read("How long a delegation token lasts if nobody renews it."),
+        Read("The time after which a delegation token expires unless it is renewed."),
     ),
     fixed(
         "delegation.token.max.lifetime.ms",
         Long,
         "604800000",
-        Read("How long a delegation token lasts at most, however often it is renewed."),
+        Read("The maximum lifetime of a delegation token, including renewals."),
     ),
     fixed(
         "delegation.token.secret.key",
         Password,
         "null",
-        Read("What delegation tokens are signed with, the same on every node; empty: there are none."),
+        Read(
+            "The secret that signs delegation tokens, the same on every node; empty disables \
+             delegation tokens.",
+        ),
     ),
     fixed("delete.records.purgatory.purge.interval.requests", Int, "1", Ignored(NO_PURGATORY)),
-    fixed("early.start.listeners", List, "null", Ignored("a listener opens when the node can serve it")),
+    fixed(
+        "early.start.listeners",
+        List,
+        "null",
+        Ignored("a listener starts as soon as the node can serve it"),
+    ),
     fixed("fetch.purgatory.purge.interval.requests", Int, "1000", Ignored(NO_PURGATORY)),
     live("follower.fetch.last.tiered.offset.enable", Boolean, "false", Ignored(NO_TIERING)),
     fixed(
         "group.consumer.regex.refresh.interval.ms",
         Int,
         "600000",
-        Ignored("regular expressions are looked at whenever topics come or go"),
+        Ignored("regular expressions are evaluated whenever a topic is created or deleted"),
     ),
     fixed("group.coordinator.append.linger.ms", Int, "-1", Ignored(LINGER)),
     fixed("group.coordinator.background.threads", Int, "2", Ignored(NO_POOL)),
@@ -259,10 +266,10 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "group.coordinator.rebalance.protocols",
         List,
         "classic,consumer,streams",
-        Ignored("every protocol is served whose feature is finalized"),
+        Ignored("a protocol is enabled when its feature is finalized"),
     ),
     fixed("group.coordinator.threads", Int, "4", Ignored(NO_POOL)),
-    fixed("group.share.assignors", List, "simple", Refused("there is no other assignor")),
+    fixed("group.share.assignors", List, "simple", Refused("only the built-in assignor is available")),
     fixed("group.share.initialize.retry.interval.ms", Int, "30000", Ignored(INTERNAL)),
     fixed(
         "group.share.persister.class.name",
@@ -270,49 +277,49 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "org.apache.kafka.server.share.persister.DefaultStatePersister",
         Ignored(INTERNAL),
     ),
-    fixed("initial.broker.registration.timeout.ms", Int, "60000", Ignored("a broker goes on trying")),
+    fixed(
+        "initial.broker.registration.timeout.ms",
+        Int,
+        "60000",
+        Ignored("a broker retries without a time limit"),
+    ),
     fixed(
         "inter.broker.listener.name",
         String,
         "null",
-        Read("The listener by which brokers find each other."),
+        Read("The name of the listener used between brokers."),
     ),
     fixed("internal.metadata.delete.delay.millis", Long, "60000", Ignored(INTERNAL)),
     fixed("internal.metadata.log.segment.bytes", Int, "null", Ignored(INTERNAL)),
     fixed("internal.metadata.max.batch.size.in.bytes", Int, "8388608", Ignored(INTERNAL)),
     fixed("kafka.metrics.polling.interval.secs", Int, "10", Ignored(NO_REPORTERS)),
     fixed("kafka.metrics.reporters", List, "", Ignored(NO_REPORTERS)),
-    fixed("klamm.log.file", String, "", Read("Where the log goes; empty: to standard error.")),
-    fixed(
-        "klamm.log.file.bytes",
-        Long,
-        "104857600",
-        Read("How long klamm.log.file gets before it is renamed and begun anew."),
-    ),
+    fixed("klamm.log.file", String, "", Read("The file for the server log; empty for standard error.")),
+    fixed("klamm.log.file.bytes", Long, "104857600", Read("The size at which klamm.log.file is rotated.")),
     fixed(
         "klamm.log.files",
         Int,
         "10",
-        Read("How many files the log has at most, the one it is written to included."),
+        Read("The maximum number of server log files, including the active one."),
     ),
     fixed(
         "klamm.log.format",
         String,
         "text",
-        Read("text for people, or json: one object a line, as ECS names its fields."),
+        Read("The server log format: text, or json for one object per line with ECS field names."),
     ),
     fixed(
         "listener.security.protocol.map",
         String,
         "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
-        Read("Which protocol each listener speaks."),
+        Read("The security protocol of each listener."),
     ),
-    fixed("listeners", List, "PLAINTEXT://:9092", Read("Where this node listens.")),
+    fixed("listeners", List, "PLAINTEXT://:9092", Read("The addresses that this node listens on.")),
     live(
         "log.cleaner.io.buffer.load.factor",
         Double,
         "0.9",
-        Ignored("keys are kept whole, not in a table of hashes"),
+        Ignored("Klamm's compaction has no hash table with a load factor"),
     ),
     live(
         "log.cleaner.io.max.bytes.per.second",
@@ -322,11 +329,16 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     ),
     live("log.cleaner.threads", Int, "1", Ignored(ONE_CLEANER)),
     fixed("log.dir", List, "/tmp/kafka-logs", Read("The old name of log.dirs.")),
-    fixed("log.dir.failure.timeout.ms", Long, "30000", Ignored("a broker goes on telling the controller")),
+    fixed(
+        "log.dir.failure.timeout.ms",
+        Long,
+        "30000",
+        Ignored("a broker retries its request to the controller without a limit"),
+    ),
     fixed("log.flush.start.offset.checkpoint.interval.ms", Int, "60000", Ignored(ONE_CHECKPOINT)),
     fixed("log.initial.task.delay.ms", Long, "30000", Ignored(INTERNAL)),
     live("max.connection.creation.rate", Int, "2147483647", Ignored(ONE_BOUND)),
-    live("max.connections", Int, "2147483647", Read("How many connections may be open at the same time.")),
+    live("max.connections", Int, "2147483647", Read("The maximum number of open connections.")),
     live("max.connections.per.ip", Int, "2147483647", Ignored(ONE_BOUND)),
     live("max.connections.per.ip.overrides", String, "", Ignored(ONE_BOUND)),
     fixed(
@@ -343,8 +355,13 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     fixed("metrics.num.samples", Int, "2", Ignored(NO_REPORTERS)),
     fixed("metrics.recording.level", String, "INFO", Ignored(NO_REPORTERS)),
     fixed("metrics.sample.window.ms", Long, "30000", Ignored(NO_REPORTERS)),
-    live("num.io.threads", Int, "8", Read("How many threads read, sync and compute.")),
-    live("num.network.threads", Int, "3", Read("How many threads read requests and write answers.")),
+    live("num.io.threads", Int, "8", Read("The number of threads for disk I/O and computation.")),
+    live(
+        "num.network.threads",
+        Int,
+        "3",
+        Read("The number of threads that read requests and write responses."),
+    ),
     live("num.recovery.threads.per.data.dir", Int, "2", Ignored(NO_POOL)),
     fixed("num.replica.alter.log.dirs.threads", Int, "null", Ignored(NO_POOL)),
     live("num.replica.fetchers", Int, "1", Ignored(NO_POOL)),
@@ -355,7 +372,7 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "principal.builder.class",
         Class,
         "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
-        Refused("no Java class is loaded that could say who somebody is"),
+        Refused("Klamm cannot load Java principal builders"),
     ),
     fixed("process.roles", List, "null", Read("Whether this node is a broker, a controller, or both.")),
     fixed("producer.id.expiration.check.interval.ms", Int, "600000", Ignored(INTERNAL)),
@@ -364,7 +381,7 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "queued.max.request.bytes",
         Long,
         "-1",
-        Read("The memory for requests of all connections together; without a value there is a bound, too."),
+        Read("The memory for queued requests of all connections; a default limit applies if unset."),
     ),
     fixed("queued.max.requests", Int, "500", Ignored(QUEUES)),
     fixed("quota.window.num", Int, "11", Ignored(QUOTA_WINDOW)),
@@ -409,7 +426,12 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     fixed("replication.quota.window.num", Int, "11", Ignored(ELEVEN_SECONDS)),
     fixed("replication.quota.window.size.seconds", Int, "1", Ignored(ELEVEN_SECONDS)),
     fixed("sasl.client.callback.handler.class", Class, "null", Refused(NO_LOGIN_CLASSES)),
-    fixed("sasl.enabled.mechanisms", List, "GSSAPI", Read("How clients may log in.")),
+    fixed(
+        "sasl.enabled.mechanisms",
+        List,
+        "GSSAPI",
+        Read("The SASL mechanisms that clients may authenticate with."),
+    ),
     fixed("sasl.jaas.config", Password, "null", Ignored(JAAS_OF_ONE)),
     fixed("sasl.kerberos.kinit.cmd", String, "/usr/bin/kinit", Ignored(RENEWED)),
     fixed("sasl.kerberos.min.time.before.relogin", Long, "60000", Ignored(RENEWED)),
@@ -417,21 +439,19 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.kerberos.principal.to.local.rules",
         List,
         "DEFAULT",
-        Read("From principals of Kerberos to names of users."),
+        Read("The rules that map Kerberos principals to usernames."),
     ),
-    fixed(
-        "sasl.kerberos.service.name",
-        String,
-        "null",
-        Read("The first part of what nodes are called in Kerberos."),
-    ),
+    fixed("sasl.kerberos.service.name", String, "null", Read("The Kerberos service name of the nodes.")),
     fixed("sasl.kerberos.ticket.renew.jitter", Double, "0.05", Ignored(RENEWED)),
     fixed("sasl.kerberos.ticket.renew.window.factor", Double, "0.8", Ignored(RENEWED)),
     fixed(
         "sasl.login.callback.handler.class",
         Class,
         "null",
-        Read("Kafka's own class that gets tokens, for OAUTHBEARER on one listener."),
+        Read(
+            "The login callback handler for OAUTHBEARER on one listener: one of Kafka's own \
+             classes.",
+        ),
     ),
     fixed("sasl.login.class", Class, "null", Refused(NO_LOGIN_CLASSES)),
     fixed(
@@ -450,25 +470,28 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.login.refresh.buffer.seconds",
         Short,
         "300",
-        Read("The node's OAuth token is refreshed at least this long before it expires."),
+        Read("The minimum time before its expiry at which the node's OAuth token is refreshed."),
     ),
     fixed(
         "sasl.login.refresh.min.period.seconds",
         Short,
         "60",
-        Read("The node's OAuth token is used at least this long, if it lasts."),
+        Read(
+            "The minimum time before the node's OAuth token is refreshed, unless it expires \
+             earlier.",
+        ),
     ),
     fixed(
         "sasl.login.refresh.window.factor",
         Double,
         "0.8",
-        Read("The part of its lifetime after which the node's OAuth token is refreshed."),
+        Read("The fraction of its lifetime after which the node's OAuth token is refreshed."),
     ),
     fixed(
         "sasl.login.refresh.window.jitter",
         Double,
         "0.05",
-        Read("The largest random addition to that part."),
+        Read("The maximum random jitter added to that fraction."),
     ),
     fixed(
         "sasl.login.retry.backoff.max.ms",
@@ -480,14 +503,19 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.login.retry.backoff.ms",
         Long,
         "100",
-        Read("The first wait between requests to the OAuth token endpoint."),
+        Read("The initial backoff between requests to the OAuth token endpoint."),
     ),
-    fixed("sasl.mechanism.controller.protocol", String, "GSSAPI", Read("How nodes log in at controllers.")),
+    fixed(
+        "sasl.mechanism.controller.protocol",
+        String,
+        "GSSAPI",
+        Read("The SASL mechanism used to authenticate to controllers."),
+    ),
     fixed(
         "sasl.mechanism.inter.broker.protocol",
         String,
         "GSSAPI",
-        Read("How brokers log in at each other."),
+        Read("The SASL mechanism used between brokers."),
     ),
     fixed(
         "sasl.oauthbearer.assertion.algorithm",
@@ -535,7 +563,7 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.oauthbearer.assertion.file",
         String,
         "null",
-        Read("A file with a ready assertion for the token endpoint."),
+        Read("A file with a pre-generated assertion for the token endpoint."),
     ),
     fixed(
         "sasl.oauthbearer.assertion.private.key.file",
@@ -547,7 +575,7 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.oauthbearer.assertion.private.key.passphrase",
         Password,
         "null",
-        Read("Decrypts the private key that signs assertions."),
+        Read("The passphrase of the private key that signs assertions."),
     ),
     fixed(
         "sasl.oauthbearer.assertion.template.file",
@@ -559,27 +587,37 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.oauthbearer.client.credentials.client.id",
         String,
         "null",
-        Read("Who this node is for those who make tokens."),
+        Read("The OAuth client id of this node."),
     ),
     fixed(
         "sasl.oauthbearer.client.credentials.client.secret",
         Password,
         "null",
-        Read("What proves that to them."),
+        Read("The OAuth client secret of this node."),
     ),
     fixed(
         "sasl.oauthbearer.clock.skew.seconds",
         Int,
         "30",
-        Read("How wrong the clocks of those may be who make tokens."),
+        Read("The allowed clock skew between this node and the token issuer, in seconds."),
     ),
-    fixed("sasl.oauthbearer.expected.audience", List, "", Read("For whom tokens have to be.")),
-    fixed("sasl.oauthbearer.expected.issuer", String, "null", Read("Who has to have made tokens.")),
+    fixed(
+        "sasl.oauthbearer.expected.audience",
+        List,
+        "",
+        Read("The accepted values of a token's aud claim."),
+    ),
+    fixed(
+        "sasl.oauthbearer.expected.issuer",
+        String,
+        "null",
+        Read("The required value of a token's iss claim."),
+    ),
     fixed(
         "sasl.oauthbearer.jwks.endpoint.refresh.ms",
         Long,
         "3600000",
-        Read("How long the keys are believed that tokens are signed with."),
+        Read("The interval at which the JWKS is refreshed, in milliseconds."),
     ),
     fixed(
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
@@ -591,13 +629,13 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
         Long,
         "100",
-        Read("The first wait between requests for the JWKS."),
+        Read("The initial backoff between requests for the JWKS."),
     ),
     fixed(
         "sasl.oauthbearer.jwks.endpoint.url",
         String,
         "null",
-        Read("Where the keys are that tokens are signed with."),
+        Read("The URL of the JWKS, which has the keys that verify token signatures."),
     ),
     fixed(
         "sasl.oauthbearer.jwt.retriever.class",
@@ -611,28 +649,51 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
         Read("How tokens are validated: DefaultJwtValidator or BrokerJwtValidator."),
     ),
-    fixed("sasl.oauthbearer.scope", String, "null", Read("What this node asks tokens to be good for.")),
-    fixed("sasl.oauthbearer.scope.claim.name", String, "scope", Read("Where the scope of a token stands.")),
-    fixed("sasl.oauthbearer.sub.claim.name", String, "sub", Read("Where the user's name stands in a token.")),
+    fixed(
+        "sasl.oauthbearer.scope",
+        String,
+        "null",
+        Read("The scope that this node requests for its tokens."),
+    ),
+    fixed(
+        "sasl.oauthbearer.scope.claim.name",
+        String,
+        "scope",
+        Read("The name of the claim that contains a token's scope."),
+    ),
+    fixed(
+        "sasl.oauthbearer.sub.claim.name",
+        String,
+        "sub",
+        Read("The name of the claim that contains the username."),
+    ),
     fixed(
         "sasl.oauthbearer.token.endpoint.url",
         String,
         "null",
-        Read("Where this node gets the tokens with which it logs in at others."),
+        Read("The URL of the token endpoint from which this node gets its own tokens."),
     ),
     fixed(
         "sasl.server.callback.handler.class",
         Class,
         "null",
-        Read("Kafka's own class for tokens, for OAUTHBEARER on one listener."),
+        Read(
+            "The server callback handler for OAUTHBEARER on one listener: one of Kafka's own \
+             classes.",
+        ),
     ),
     fixed(
         "sasl.server.max.receive.size",
         Int,
         "524288",
-        Read("The largest request of who has not logged in."),
+        Read("The maximum size of a request before authentication."),
     ),
-    fixed("security.inter.broker.protocol", String, "PLAINTEXT", Read("The protocol between brokers.")),
+    fixed(
+        "security.inter.broker.protocol",
+        String,
+        "PLAINTEXT",
+        Read("The security protocol used between brokers."),
+    ),
     fixed("security.providers", String, "null", Refused("Klamm cannot load Java security providers")),
     fixed("server.max.startup.time.ms", Long, "9223372036854775807", Ignored(INTERNAL)),
     fixed("share.coordinator.append.linger.ms", Int, "-1", Ignored(LINGER)),
@@ -653,63 +714,66 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "ssl.allow.dn.changes",
         Boolean,
         "false",
-        OfListener("Whether a certificate that is exchanged while the broker runs may be for somebody else."),
+        OfListener("Whether a dynamically updated certificate may have a different distinguished name."),
     ),
     fixed(
         "ssl.allow.san.changes",
         Boolean,
         "false",
-        OfListener("Whether a certificate that is exchanged while the broker runs may be for other hosts."),
+        OfListener(
+            "Whether a dynamically updated certificate may have different subject alternative \
+             names.",
+        ),
     ),
     fixed(
         "ssl.cipher.suites",
         List,
         "",
-        OfListener("Cipher suites of TLS in Java's names; all there are if empty."),
+        OfListener("The enabled TLS cipher suites, by their Java names; empty enables all supported ones."),
     ),
     fixed(
         "ssl.client.auth",
         String,
         "none",
-        OfListener("Whether clients show certificates: none, requested or required."),
+        OfListener("Whether clients authenticate with certificates: none, requested or required."),
     ),
-    fixed("ssl.enabled.protocols", List, "TLSv1.2,TLSv1.3", OfListener("Versions of TLS that are spoken.")),
+    fixed("ssl.enabled.protocols", List, "TLSv1.2,TLSv1.3", OfListener("The enabled TLS versions.")),
     fixed(
         "ssl.endpoint.identification.algorithm",
         String,
         "https",
-        OfListener("Whether another node has to have the name that it is reached by; empty for no."),
+        OfListener("Host name verification of other nodes' certificates: https, or empty to disable it."),
     ),
     fixed("ssl.engine.factory.class", Class, "null", Refused(NO_CLASS)),
-    fixed("ssl.key.password", Password, "null", OfListener("Opens the private key.")),
+    fixed("ssl.key.password", Password, "null", OfListener("The password of the private key.")),
     fixed("ssl.keymanager.algorithm", String, "SunX509", Ignored(RUSTLS)),
     fixed(
         "ssl.keystore.certificate.chain",
         Password,
         "null",
-        OfListener("Certificates of this node, as PEM."),
+        OfListener("The certificate chain of this node, in PEM format."),
     ),
-    fixed("ssl.keystore.key", Password, "null", OfListener("The private key of this node, as PEM.")),
+    fixed("ssl.keystore.key", Password, "null", OfListener("The private key of this node, in PEM format.")),
     fixed(
         "ssl.keystore.location",
         String,
         "null",
-        OfListener("The file with the private key of this node and its certificates."),
+        OfListener("The keystore file, with this node's private key and certificate chain."),
     ),
-    fixed("ssl.keystore.password", Password, "null", OfListener("Opens the keystore.")),
+    fixed("ssl.keystore.password", Password, "null", OfListener("The password of the keystore.")),
     fixed(
         "ssl.keystore.type",
         String,
         "JKS",
-        OfListener("JKS, PKCS12 or PEM; found out by itself if not given."),
+        OfListener("JKS, PKCS12 or PEM; detected automatically if unset."),
     ),
     fixed(
         "ssl.principal.mapping.rules",
         String,
         "DEFAULT",
-        OfListener("Who a client is by the name in its certificate."),
+        OfListener("The rules that map a certificate's distinguished name to a principal."),
     ),
-    fixed("ssl.protocol", String, "TLSv1.3", Ignored("ssl.enabled.protocols says which versions are spoken")),
+    fixed("ssl.protocol", String, "TLSv1.3", Ignored("ssl.enabled.protocols selects the TLS versions")),
     fixed("ssl.provider", String, "null", Ignored(RUSTLS)),
     fixed("ssl.secure.random.implementation", String, "null", Ignored(RUSTLS)),
     fixed("ssl.trustmanager.algorithm", String, "PKIX", Ignored(RUSTLS)),
@@ -717,29 +781,34 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "ssl.truststore.certificates",
         Password,
         "null",
-        OfListener("Certificates of those who vouch for others, as PEM."),
+        OfListener("The trusted CA certificates, in PEM format."),
     ),
     fixed(
         "ssl.truststore.location",
         String,
         "null",
-        OfListener("The file with the certificates of those who vouch for others."),
+        OfListener("The truststore file, with the trusted CA certificates."),
     ),
-    fixed("ssl.truststore.password", Password, "null", OfListener("Opens the truststore.")),
+    fixed("ssl.truststore.password", Password, "null", OfListener("The password of the truststore.")),
     fixed(
         "ssl.truststore.type",
         String,
         "JKS",
-        OfListener("JKS, PKCS12 or PEM; found out by itself if not given."),
+        OfListener("JKS, PKCS12 or PEM; detected automatically if unset."),
     ),
-    fixed("super.users", String, "", Read("Who may do everything, with semicolons between them.")),
+    fixed(
+        "super.users",
+        String,
+        "",
+        Read("The principals that are allowed every operation, separated by semicolons."),
+    ),
     fixed("telemetry.max.bytes", Int, "1048576", Ignored(NO_REPORTERS)),
     fixed("transaction.state.log.load.buffer.size", Int, "5242880", Ignored(CHUNKS)),
     fixed(
         "transaction.two.phase.commit.enable",
         Boolean,
         "false",
-        Refused("there are no prepared transactions"),
+        Refused("two-phase commit is not supported"),
     ),
     fixed("unstable.api.versions.enable", Boolean, "false", Ignored(INTERNAL)),
     fixed("unstable.feature.versions.enable", Boolean, "false", Ignored(INTERNAL)),

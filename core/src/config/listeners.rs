@@ -33,7 +33,7 @@ pub(crate) fn parse(key: &str, text: &str) -> Result<Vec<Endpoint>, ConfigError>
     for part in text.split(',').map(str::trim) {
         let endpoint = parse_one(part).map_err(|reason| ConfigError::value(key, reason))?;
         if endpoints.iter().any(|other| other.name == endpoint.name) {
-            return Err(ConfigError::value(key, format!("listener {} stands there twice", endpoint.name)));
+            return Err(ConfigError::value(key, format!("listener {} is listed twice", endpoint.name)));
         }
         // Where they are advertised, a balancer may stand in front of several.
         let is_taken = |other: &&Endpoint| {
@@ -49,7 +49,7 @@ pub(crate) fn parse(key: &str, text: &str) -> Result<Vec<Endpoint>, ConfigError>
 }
 
 fn parse_one(text: &str) -> Result<Endpoint, String> {
-    let malformed = || format!("'{text}' does not read NAME://host:port");
+    let malformed = || format!("'{text}' is not of the form NAME://host:port");
     let (name, address) = text.split_once("://").ok_or_else(malformed)?;
     let (host, port) = address.rsplit_once(':').ok_or_else(malformed)?;
     let host =
@@ -58,7 +58,8 @@ fn parse_one(text: &str) -> Result<Endpoint, String> {
         host.chars().find(|letter| !letter.is_ascii_alphanumeric() && !"-%._:".contains(*letter))
     {
         return Err(format!(
-            "'{host}' in '{text}' is no host, because of '{other}': was a placeholder left as it is?"
+            "'{host}' in '{text}' is not a valid host because it contains '{other}'; check for an \
+             unreplaced placeholder"
         ));
     }
     let port = port.parse().map_err(|_| malformed())?;
@@ -89,7 +90,7 @@ pub(crate) fn advertise(
     const KEY: &str = "advertised.listeners";
     for endpoint in advertised.unwrap_or_default() {
         if !bound.iter().any(|other| other.name == endpoint.name) {
-            return Err(ConfigError::value(KEY, format!("there is no listener {}", endpoint.name)));
+            return Err(ConfigError::value(KEY, format!("there is no listener named {}", endpoint.name)));
         }
     }
     let mut told = Told { listeners: Vec::new(), without_host: Vec::new() };
@@ -112,7 +113,7 @@ pub(crate) fn advertise(
                 && !config.is_controller_listener(&name) =>
             {
                 let reason =
-                    format!("clients cannot connect to {}; name an address they can reach", shown.host);
+                    format!("clients cannot connect to {}; use an address that they can reach", shown.host);
                 return Err(ConfigError::value(KEY, reason));
             }
             _ if is_anywhere || shown.host.is_empty() => {

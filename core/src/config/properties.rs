@@ -159,7 +159,7 @@ impl Reader {
             let value = row.key.parse(text).map_err(|error| ConfigError::value(broker.name, error.reason))?;
             let value = match value {
                 Value::Number(0) if is_retention => {
-                    let reason = "0 would delete every record at once; -1 keeps them for ever";
+                    let reason = "0 would delete every record immediately; use -1 to keep records forever";
                     return Err(ConfigError::value(broker.name, reason));
                 }
                 Value::Number(number) if number >= 0 => Value::Number(number.saturating_mul(broker.unit)),
@@ -224,9 +224,11 @@ impl Reader {
             let id = self.given.get("broker.id").or_else(|| self.given.get("node.id"));
             let id = id.map_or("1", |id| id);
             let reason = format!(
-                "there is no ZooKeeper, in Kafka 4 neither. Write instead: process.roles=broker,controller, node.id={id}, \
-                 controller.listener.names=CONTROLLER, another listener CONTROLLER://:9093, and for all nodes the same \
-                 controller.quorum.voters with the id and host of each: {id}@HOST:9093,..."
+                "ZooKeeper is not supported, as in Kafka 4. Set instead: \
+                 process.roles=broker,controller, node.id={id}, \
+                 controller.listener.names=CONTROLLER, an additional listener CONTROLLER://:9093, \
+                 and on all nodes the same controller.quorum.voters with each node's id and \
+                 host: {id}@HOST:9093,..."
             );
             self.errors.push(ConfigError::value(ZOOKEEPER, reason));
         }
@@ -321,7 +323,7 @@ impl Reader {
                 dirs
             }
             _ => {
-                self.errors.push(ConfigError::value(name, "names no directory"));
+                self.errors.push(ConfigError::value(name, "must name at least one directory"));
                 Vec::new()
             }
         }
@@ -339,7 +341,8 @@ impl Reader {
         self.times();
         self.errors.extend(group::contradictions(&self.config, &self.given));
         if self.config.group_consumer_assignors.is_empty() {
-            self.errors.push(ConfigError::value("group.consumer.assignors", "there has to be one"));
+            self.errors
+                .push(ConfigError::value("group.consumer.assignors", "must name at least one assignor"));
         }
         let (min, max) = (self.config.group_min_session_timeout_ms, self.config.group_max_session_timeout_ms);
         if min > max {
@@ -365,7 +368,7 @@ impl Reader {
         ] {
             if self.given.contains_key(key) && *bytes < SEGMENT_BYTES_MIN {
                 *bytes = SEGMENT_BYTES_MIN;
-                let reason = format!("is taken for {SEGMENT_BYTES_MIN}, the smallest segment of a topic");
+                let reason = format!("was raised to {SEGMENT_BYTES_MIN}, the minimum segment size");
                 self.warnings.push(ConfigError::value(key, reason));
             }
         }
@@ -395,10 +398,14 @@ impl Reader {
             ..
         } = self.config;
         if heartbeat >= session {
-            let reason = format!("{heartbeat} is not below broker.session.timeout.ms, which is {session}");
+            let reason =
+                format!("{heartbeat} must be less than broker.session.timeout.ms, which is {session}");
             self.errors.push(ConfigError::value("broker.heartbeat.interval.ms", reason));
         } else if heartbeat > session / 2 {
-            let reason = format!("one late heartbeat ends a session of broker.session.timeout.ms, {session}");
+            let reason = format!(
+                "is more than half of broker.session.timeout.ms ({session}), so one late \
+                 heartbeat fences the broker"
+            );
             self.warnings.push(ConfigError::value("broker.heartbeat.interval.ms", reason));
         }
         if i64::from(wait) > lag {
@@ -556,7 +563,7 @@ mod tests {
     #[test]
     fn files_for_zookeeper_are_refused_with_what_to_write() {
         let zookeeper = [("broker.id", "7"), (ZOOKEEPER, "localhost:2181")];
-        let errors = read(&zookeeper).expect_err("no ZooKeeper");
+        let errors = read(&zookeeper).expect_err("ZooKeeper is not supported");
         assert!(
             errors[0].reason.contains("node.id=7") && errors[0].reason.contains("controller.quorum.voters")
         );

@@ -36,12 +36,12 @@ impl Roles {
                 _ if role.eq_ignore_ascii_case("broker") => &mut roles.broker,
                 _ if role.eq_ignore_ascii_case("controller") => &mut roles.controller,
                 other => {
-                    let reason = format!("'{other}' is neither broker nor controller");
+                    let reason = format!("'{other}' must be broker or controller");
                     return Err(ConfigError::value("process.roles", reason));
                 }
             };
             if core::mem::replace(known, true) {
-                return Err(ConfigError::value("process.roles", format!("'{role}' stands there twice")));
+                return Err(ConfigError::value("process.roles", format!("'{role}' is listed twice")));
             }
         }
         Ok(roles)
@@ -69,9 +69,9 @@ pub(crate) fn parse_voters(text: &str) -> Result<Vec<Voter>, ConfigError> {
             Some(Voter { id, address: parse_address(address)? })
         });
         let voter = voter
-            .ok_or_else(|| ConfigError::value(VOTERS, format!("'{part}' does not read id@host:port")))?;
+            .ok_or_else(|| ConfigError::value(VOTERS, format!("'{part}' is not of the form id@host:port")))?;
         if voters.iter().any(|other| other.id == voter.id) {
-            return Err(ConfigError::value(VOTERS, format!("voter {} stands there twice", voter.id)));
+            return Err(ConfigError::value(VOTERS, format!("voter {} is listed twice", voter.id)));
         }
         voters.push(voter);
     }
@@ -81,8 +81,9 @@ pub(crate) fn parse_voters(text: &str) -> Result<Vec<Voter>, ConfigError> {
 /// Reads `host:port,...`.
 pub(crate) fn parse_bootstrap_servers(text: &str) -> Result<Vec<Address>, ConfigError> {
     let address = |part: &str| {
-        parse_address(part)
-            .ok_or_else(|| ConfigError::value(BOOTSTRAP_SERVERS, format!("'{part}' does not read host:port")))
+        parse_address(part).ok_or_else(|| {
+            ConfigError::value(BOOTSTRAP_SERVERS, format!("'{part}' is not of the form host:port"))
+        })
     };
     parts(text).map(address).collect()
 }
@@ -103,33 +104,39 @@ pub(crate) fn contradictions(config: &Config) -> Vec<ConfigError> {
     let is_voter = voters.iter().any(|voter| voter.id == *node_id);
     let alone = voters.is_empty() && config.quorum_bootstrap_servers.is_empty();
     if roles.controller && !voters.is_empty() && !is_voter {
-        refuse(VOTERS, format!("node {node_id} is a controller and not among the voters"));
+        refuse(VOTERS, format!("node {node_id} is a controller, but is not listed as a voter"));
     }
     if !roles.controller && is_voter {
         refuse("process.roles", format!("node {node_id} is a voter of the quorum and must be a controller"));
     }
     if !roles.controller && alone {
-        refuse(VOTERS, "a broker needs a quorum to follow: name its voters".into());
+        refuse(VOTERS, "is missing: a broker needs the voters of the controller quorum".into());
     }
     if !alone && controller_listeners.is_empty() {
-        refuse("controller.listener.names", "names no listener, and the quorum is found by it".into());
+        refuse(
+            "controller.listener.names",
+            "is missing: it must name the listener that the controllers use".into(),
+        );
     }
     let listener = |name: &Str| config.listeners.iter().find(|listener| listener.name == *name);
     if roles.controller {
         for name in controller_listeners.iter().filter(|name| listener(name).is_none()) {
-            refuse("controller.listener.names", format!("there is no listener {name}"));
+            refuse("controller.listener.names", format!("there is no listener named {name}"));
         }
     } else {
         for name in controller_listeners.iter().filter(|name| listener(name).is_some()) {
-            refuse("listeners", format!("{name} is a controller listener, and this node is no controller"));
+            refuse(
+                "listeners",
+                format!("{name} is a controller listener, but this node does not have the controller role"),
+            );
         }
     }
     if roles.broker && config.broker_listeners().next().is_none() {
-        refuse("listeners", "no listener is left for clients".into());
+        refuse("listeners", "a broker needs at least one listener that is not a controller listener".into());
     }
     if let Some(name) = &config.inter_broker_listener {
         if roles.broker && listener(name).is_none() {
-            refuse("inter.broker.listener.name", format!("there is no listener {name}"));
+            refuse("inter.broker.listener.name", format!("there is no listener named {name}"));
         }
         if controller_listeners.contains(name) {
             refuse("inter.broker.listener.name", format!("{name} is a controller listener"));

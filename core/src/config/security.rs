@@ -44,8 +44,10 @@ pub(super) fn access(given: &BTreeMap<Str, Str>, config: &mut Config) -> Vec<Con
         match Authorizer::parse_super_users(text) {
             Ok(users) => authorizer.super_users = users,
             Err(part) => {
-                let reason =
-                    format!("'{part}' is no TYPE:NAME, as in User:admin; semicolons stand between them");
+                let reason = format!(
+                    "'{part}' is not of the form TYPE:NAME, such as User:admin; separate \
+                         principals with semicolons"
+                );
                 errors.push(ConfigError::value(key, reason));
             }
         }
@@ -59,16 +61,16 @@ pub(super) fn access(given: &BTreeMap<Str, Str>, config: &mut Config) -> Vec<Con
     match get(AUTHORIZER) {
         Some((_, class)) if **class == *STANDARD_AUTHORIZER => config.authorizer = Some(authorizer),
         Some((key, class)) => {
-            let reason = format!("{class} is not there; the one that is: {STANDARD_AUTHORIZER}");
+            let reason = format!("{class} is not supported; use {STANDARD_AUTHORIZER}");
             errors.push(ConfigError::value(key, reason));
         }
         None => {
-            let open = format!("and without {AUTHORIZER}={STANDARD_AUTHORIZER} everybody may do everything");
+            let open = format!(
+                "but without {AUTHORIZER}={STANDARD_AUTHORIZER} all users are allowed every \
+                 operation"
+            );
             if let Some((key, users)) = get(SUPER_USERS) {
-                errors.push(ConfigError::value(
-                    key,
-                    format!("'{users}' would have to be told from others, {open}"),
-                ));
+                errors.push(ConfigError::value(key, format!("names '{users}' as super users, {open}")));
             }
             if let Some((key, _)) = get(EVERYONE).filter(|_| !authorizer.allow_if_no_acl && errors.is_empty())
             {
@@ -99,7 +101,7 @@ pub(super) fn listeners(given: &BTreeMap<Str, Str>, config: &mut Config) -> Vec<
             (Some(Some(protocol)), _) | (_, Some(protocol)) => protocol,
             (None, None) => continue,
             (Some(None), None) => {
-                errors.push(ConfigError::value(MAP, format!("says nothing about listener {name}")));
+                errors.push(ConfigError::value(MAP, format!("has no entry for listener {name}")));
                 continue;
             }
         };
@@ -118,7 +120,7 @@ pub(super) fn listeners(given: &BTreeMap<Str, Str>, config: &mut Config) -> Vec<
 /// Brokers find each other by the listener that is called after their protocol, or else by the first one that speaks it.
 fn between_brokers(given: &BTreeMap<Str, Str>, config: &mut Config, text: &str) -> Result<(), String> {
     if given.contains_key("inter.broker.listener.name") {
-        return Err("inter.broker.listener.name is given, too: one of them decides".into());
+        return Err("inter.broker.listener.name is also set; remove one of them".into());
     }
     let protocol = protocol_of(text)?;
     let speaks = |name: &Str| config.security_protocol(name) == protocol;
@@ -126,7 +128,7 @@ fn between_brokers(given: &BTreeMap<Str, Str>, config: &mut Config, text: &str) 
     let names: Vec<Str> = names.cloned().collect();
     let named = names.iter().find(|name| &***name == protocol.name()).or(names.first()).cloned();
     if named.is_none() && config.roles.broker {
-        return Err(format!("brokers would speak {protocol}, and none of their listeners does"));
+        return Err(format!("no broker listener uses {protocol}"));
     }
     config.inter_broker_listener = named;
     Ok(())
@@ -134,7 +136,7 @@ fn between_brokers(given: &BTreeMap<Str, Str>, config: &mut Config, text: &str) 
 
 fn protocol_of(text: &str) -> Result<SecurityProtocol, String> {
     let names = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
-    SecurityProtocol::parse(text).ok_or_else(|| format!("'{text}' is none of {names}"))
+    SecurityProtocol::parse(text).ok_or_else(|| format!("'{text}' is not one of {names}"))
 }
 
 /// A key of one listener: as `listener.name.NAME.KEY` if that is given, or else as it counts for all of them.
@@ -163,7 +165,7 @@ pub(super) fn tls(
                 let is_own = config.listeners.iter().any(|listener| listener.name == *name);
                 if is_own && settings.keystore.is_none() {
                     let reason =
-                        format!("is missing, and listener {name} speaks {protocol}: it needs a certificate");
+                        format!("is missing: listener {name} uses {protocol} and needs a certificate");
                     errors.push(ConfigError::value("ssl.keystore.location", reason));
                 }
                 tls.insert(name.clone(), settings);
@@ -187,12 +189,12 @@ fn parse(text: &str) -> Result<BTreeMap<Str, SecurityProtocol>, ConfigError> {
     let mut map = BTreeMap::new();
     for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         let Some((name, protocol)) = part.split_once(':') else {
-            return Err(ConfigError::value(MAP, format!("'{part}' does not read NAME:PROTOCOL")));
+            return Err(ConfigError::value(MAP, format!("'{part}' is not of the form NAME:PROTOCOL")));
         };
         let name = name_of(name);
         let protocol = protocol_of(protocol).map_err(|reason| ConfigError::value(MAP, reason))?;
         if map.insert(name.clone(), protocol).is_some() {
-            return Err(ConfigError::value(MAP, format!("listener {name} stands there twice")));
+            return Err(ConfigError::value(MAP, format!("listener {name} is listed twice")));
         }
     }
     Ok(map)
@@ -237,9 +239,9 @@ mod tests {
             (
                 &[(MAP, "IN:SASL_SSL"), ("listeners", "IN://:1")][..],
                 "sasl.enabled.mechanisms",
-                "GSSAPI is not there",
+                "GSSAPI cannot be used",
             ),
-            (&[("listeners", "SASL_SSL://:1")], "sasl.enabled.mechanisms", "GSSAPI is not there"),
+            (&[("listeners", "SASL_SSL://:1")], "sasl.enabled.mechanisms", "GSSAPI cannot be used"),
             (
                 &[("listeners", "SASL_SSL://:1"), ("sasl.enabled.mechanisms", "SCRAM-SHA-256")],
                 "ssl.keystore.location",
@@ -247,15 +249,15 @@ mod tests {
             ),
             (&[("listeners", "ssl://:1")], "ssl.keystore.location", "needs a certificate"),
             (&[(MAP, "in:ssl"), ("listeners", "IN://:1")], "ssl.keystore.location", "needs a certificate"),
-            (&[(MAP, "OUT:PLAINTEXT"), ("listeners", "IN://:1")], MAP, "nothing about listener IN"),
-            (&[(MAP, "IN:TLS")], MAP, "'TLS' is none of"),
-            (&[(MAP, "IN")], MAP, "does not read"),
+            (&[(MAP, "OUT:PLAINTEXT"), ("listeners", "IN://:1")], MAP, "no entry for listener IN"),
+            (&[(MAP, "IN:TLS")], MAP, "'TLS' is not one of"),
+            (&[(MAP, "IN")], MAP, "not of the form"),
             (&[(MAP, "IN:SSL,IN:PLAINTEXT")], MAP, "twice"),
             (&[(INTER_BROKER, "SSL")], INTER_BROKER, "SSL"),
             (
                 &[(INTER_BROKER, "PLAINTEXT"), ("inter.broker.listener.name", "PLAINTEXT")],
                 INTER_BROKER,
-                "one of them decides",
+                "remove one of them",
             ),
         ] {
             let (refused_key, reason) = refused(properties).expect(word);
@@ -278,7 +280,7 @@ mod tests {
         let open = authorizer(&[(AUTHORIZER, STANDARD_AUTHORIZER), (EVERYONE, "TRUE")]);
         assert!(open.expect("there is one").allow_if_no_acl);
         let wrong = refused(&[(AUTHORIZER, STANDARD_AUTHORIZER), (SUPER_USERS, "User:a,b;c")]);
-        assert!(wrong.expect("c is nobody").1.contains("'c' is no TYPE:NAME"));
+        assert!(wrong.expect("c is nobody").1.contains("'c' is not of the form TYPE:NAME"));
     }
 
     /// Goal: a listener that speaks TLS has its own keys before those of all, in any letters. Source: KIP-103.

@@ -47,7 +47,9 @@ impl ThrottledReplicas {
         };
         let replicas: Result<Vec<_>, String> = list
             .iter()
-            .map(|element| replica(element).ok_or_else(|| format!("'{element}' is not partition:broker")))
+            .map(|element| {
+                replica(element).ok_or_else(|| format!("'{element}' is not of the form partition:broker"))
+            })
             .collect();
         Ok(Self::Some(replicas?))
     }

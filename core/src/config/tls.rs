@@ -308,7 +308,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
             let name = if text.eq_ignore_ascii_case("JCEKS") { "JKS" } else { text };
             let kind = StoreKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(name));
             if kind.is_none() {
-                self.refuse(&key, format!("'{text}' is none of JKS, JCEKS, PKCS12, PEM"));
+                self.refuse(&key, format!("'{text}' is not one of JKS, JCEKS, PKCS12, PEM"));
             }
             kind
         });
@@ -329,17 +329,17 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
         let texts: Vec<Given<'a>> = names.texts.iter().filter_map(|key| self.get(key)).collect();
         match (self.get(names.location), texts.first()) {
             (Some((key, _)), Some((text, _))) => {
-                self.refuse(&key, format!("is given, and so is {text}: one of them decides"));
+                self.refuse(&key, format!("cannot be set together with {text}; remove one of them"));
                 None
             }
             (Some((_, file)), None) => Some(store(StorePlace::File(file.into()))),
             (None, Some((given, _))) => {
                 if let Some(missing) = names.texts.iter().find(|key| self.get(key).is_none()) {
-                    self.refuse(missing, format!("is missing, and {given} is given"));
+                    self.refuse(missing, format!("is missing, but is required with {given}"));
                     return None;
                 }
                 if let Some(other) = kind.filter(|kind| *kind != StoreKind::Pem) {
-                    self.refuse(names.kind, format!("is {}, and {given} is PEM", other.name()));
+                    self.refuse(names.kind, format!("is {}, but {given} requires PEM", other.name()));
                     return None;
                 }
                 let text: Vec<&str> = texts.iter().map(|(_, text)| *text).collect();
@@ -349,7 +349,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
             }
             (None, None) => {
                 if let Some((given, _)) = self.get(names.password) {
-                    self.refuse(names.location, format!("is missing, and {given} is given"));
+                    self.refuse(names.location, format!("is missing, but is required with {given}"));
                 }
                 None
             }
@@ -361,8 +361,10 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
             if let Some((key, text)) = self.get(name)
                 && !standard.iter().any(|value| value.eq_ignore_ascii_case(text.trim()))
             {
-                let reason =
-                    format!("'{text}' is refused: Klamm loads no Java classes or providers. Remove the key");
+                let reason = format!(
+                    "'{text}' is not supported: Klamm cannot load Java classes or providers. \
+                         Remove the key"
+                );
                 self.refuse(&key, reason);
             }
         }
@@ -372,7 +374,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
         let Some((key, text)) = self.get("ssl.client.auth") else { return ClientAuth::None };
         let known = ClientAuth::NAMES.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
         if known.is_none() {
-            self.refuse(&key, format!("'{text}' is none of none, requested, required"));
+            self.refuse(&key, format!("'{text}' is not one of none, requested, required"));
         }
         known.map_or(ClientAuth::None, |(_, auth)| auth)
     }
@@ -387,11 +389,11 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
                 "tlsv1.3" => versions.push(TlsVersion::V13),
                 "tlsv1.2" => versions.push(TlsVersion::V12),
                 "tlsv1" | "tlsv1.0" | "tlsv1.1" | "sslv3" | "sslv2hello" => {}
-                _ => self.refuse(&key, format!("'{name}' is none of TLSv1.2, TLSv1.3")),
+                _ => self.refuse(&key, format!("'{name}' is not one of TLSv1.2, TLSv1.3")),
             }
         }
         if versions.is_empty() {
-            self.refuse(&key, "names neither TLSv1.2 nor TLSv1.3, and older versions are not spoken");
+            self.refuse(&key, "must include TLSv1.2 or TLSv1.3; older versions are not supported");
         }
         versions.sort_unstable();
         versions.dedup();
@@ -407,7 +409,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
         };
         if let Some(wrong) = names.iter().find(|name| !is_suite(name)) {
             let like = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
-            self.refuse(&key, format!("'{wrong}' is no cipher suite in Java's names, such as {like}"));
+            self.refuse(&key, format!("'{wrong}' is not a Java cipher suite name, such as {like}"));
         }
         names.into_iter().map(|name| name.to_ascii_uppercase().into()).collect()
     }
@@ -415,7 +417,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
     fn boolean(&mut self, key: &str) -> bool {
         let Some((key, text)) = self.get(key) else { return false };
         parse_boolean(text).unwrap_or_else(|| {
-            self.refuse(&key, format!("'{text}' is neither true nor false"));
+            self.refuse(&key, format!("'{text}' must be true or false"));
             false
         })
     }
@@ -427,7 +429,7 @@ impl<'a, F: Fn(&str) -> Option<Given<'a>>> Reader<F> {
             Some((_, text)) if text.trim().is_empty() => false,
             Some((_, text)) if text.trim().eq_ignore_ascii_case("https") => true,
             Some((key, text)) => {
-                self.refuse(&key, format!("'{text}' is neither https nor empty"));
+                self.refuse(&key, format!("'{text}' must be https or empty"));
                 true
             }
         }

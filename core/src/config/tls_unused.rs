@@ -38,7 +38,7 @@ pub(super) fn find(given: &BTreeMap<Str, Str>, config: &Config) -> Unused {
             known.name == CLIENT_AUTH && !value.is_empty() && !value.eq_ignore_ascii_case("none");
         match listener {
             _ if tls().next().is_none() && !has_https => {
-                unused.without_effect.push((key.clone(), "no listener speaks TLS"))
+                unused.without_effect.push((key.clone(), "no listener uses TLS"))
             }
             Some(listener) if tls().any(|(name, _)| name.eq_ignore_ascii_case(listener)) => {}
             // A typing error would leave the intended listener without client authentication.

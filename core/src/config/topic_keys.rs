@@ -40,7 +40,7 @@ const fn scaled(name: &'static str, unit: i64) -> BrokerName {
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 3_600_000;
 
-const NO_TIERING: &str = "there is no remote storage";
+const NO_TIERING: &str = "tiered storage is not supported";
 const NO_LEVELS: &str = "batches are compressed with the codec's default level";
 const NO_PREALLOCATION: &str = "segments are not preallocated";
 
@@ -76,7 +76,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.cleanup_policy = cleanup_policy(v.list())
         },
         &[same("log.cleanup.policy")],
-        "What happens to old segments: they are deleted, compacted to the newest value per key, both, or neither when empty."
+        "The cleanup policy for old segments: delete, compact (keep the latest value per key), \
+         both, or empty for none."
     ),
     inert!(
         "compression.gzip.level",
@@ -85,7 +86,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "-1",
         NO_LEVELS,
         &[same("compression.gzip.level")],
-        "Level of gzip when the broker compresses."
+        "The gzip level when the broker compresses."
     ),
     inert!(
         "compression.lz4.level",
@@ -94,7 +95,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "9",
         NO_LEVELS,
         &[same("compression.lz4.level")],
-        "Level of lz4 when the broker compresses."
+        "The lz4 level when the broker compresses."
     ),
     row!(
         "compression.type",
@@ -105,7 +106,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.compression_type = compression(v.text())
         },
         &[same("compression.type")],
-        "Codec of the stored batches; 'producer' keeps each batch as it was sent."
+        "The compression codec of stored batches; 'producer' keeps each batch as it was sent."
     ),
     inert!(
         "compression.zstd.level",
@@ -114,7 +115,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "3",
         NO_LEVELS,
         &[same("compression.zstd.level")],
-        "Level of zstd when the broker compresses."
+        "The zstd level when the broker compresses."
     ),
     row!(
         "delete.retention.ms",
@@ -138,7 +139,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(1),
         number!(flush_messages: i64),
         &[same("log.flush.interval.messages")],
-        "A bound on records written and not yet synced; any bound makes the topic's flush policy 'synced', which is stronger."
+        "The maximum number of unsynced records; any limit sets the topic's flush policy to \
+         'synced', which is stronger."
     ),
     row!(
         "flush.ms",
@@ -146,7 +148,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(flush_ms: i64),
         &[same("log.flush.interval.ms"), scaled("log.flush.scheduler.interval.ms", 1)],
-        "A bound on the time a record is written and not yet synced; any bound makes the topic's flush policy 'synced', which is stronger."
+        "The maximum time that a record stays unsynced; any limit sets the topic's flush policy \
+         to 'synced', which is stronger."
     ),
     row!(
         "follower.replication.throttled.replicas",
@@ -157,7 +160,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.follower_throttled = ThrottledReplicas::parse(v.list()).unwrap_or_default()
         },
         &[],
-        "Replicas that are fetched no faster than follower.replication.throttled.rate, as partition:broker of the follower, or * for all."
+        "The follower replicas throttled by follower.replication.throttled.rate, as \
+         partition:broker, or * for all."
     ),
     row!(
         "index.interval.bytes",
@@ -165,7 +169,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(index_interval_bytes: i32),
         &[same("log.index.interval.bytes")],
-        "How many bytes of log lie between two entries of the offset index."
+        "The bytes of log between two entries of the offset index."
     ),
     row!(
         "klamm.flush.policy",
@@ -176,7 +180,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.flush_policy = flush_policy(v.text())
         },
         &[same("klamm.flush.policy")],
-        "When a record counts as held by a replica: once it is synced to the disk, or once it is written to the page cache."
+        "When a replica acknowledges a record: after it is synced to disk, or after it is written \
+         to the page cache."
     ),
     row!(
         "leader.replication.throttled.replicas",
@@ -187,7 +192,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.leader_throttled = ThrottledReplicas::parse(v.list()).unwrap_or_default()
         },
         &[],
-        "Replicas that the leader sends no faster than leader.replication.throttled.rate, as partition:broker of the leader, or * for all."
+        "The leader replicas throttled by leader.replication.throttled.rate, as partition:broker, \
+         or * for all."
     ),
     inert!(
         "local.retention.bytes",
@@ -196,7 +202,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "-2",
         NO_TIERING,
         &[same("log.local.retention.bytes")],
-        "Bytes kept locally of a tiered topic."
+        "The local retention size of a tiered topic."
     ),
     inert!(
         "local.retention.ms",
@@ -205,7 +211,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "-2",
         NO_TIERING,
         &[same("log.local.retention.ms")],
-        "Time kept locally of a tiered topic."
+        "The local retention time of a tiered topic."
     ),
     row!(
         "max.compaction.lag.ms",
@@ -213,7 +219,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(1),
         number!(max_compaction_lag_ms: i64),
         &[same("log.cleaner.max.compaction.lag.ms")],
-        "The longest a record stays uncompacted, in milliseconds."
+        "The maximum time that a record stays uncompacted, in milliseconds."
     ),
     row!(
         "max.message.bytes",
@@ -221,7 +227,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(max_message_bytes: i32),
         &[same("message.max.bytes")],
-        "The largest batch that is accepted, with its header and after compression."
+        "The maximum size of a record batch, including its header and after compression."
     ),
     row!(
         "message.timestamp.after.max.ms",
@@ -229,7 +235,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(timestamp_after_max_ms: i64),
         &[same("log.message.timestamp.after.max.ms")],
-        "How far a producer's timestamp may lie ahead of the broker's clock, in milliseconds."
+        "The maximum time by which a record's timestamp may be later than the broker's clock, in \
+         milliseconds."
     ),
     row!(
         "message.timestamp.before.max.ms",
@@ -237,7 +244,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(timestamp_before_max_ms: i64),
         &[same("log.message.timestamp.before.max.ms")],
-        "How far a producer's timestamp may lie behind the broker's clock, in milliseconds."
+        "The maximum time by which a record's timestamp may be earlier than the broker's clock, \
+         in milliseconds."
     ),
     row!(
         "message.timestamp.type",
@@ -248,7 +256,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.timestamp_type = timestamp_type(v.text())
         },
         &[same("log.message.timestamp.type")],
-        "Whether a record has the time its producer gave it or the time it was appended."
+        "Whether a record's timestamp is the producer's create time or the log append time."
     ),
     row!(
         "min.cleanable.dirty.ratio",
@@ -260,7 +268,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
                 parse_ratio(v.text()).unwrap_or(c.min_cleanable_dirty_ppm)
         },
         &[same("log.cleaner.min.cleanable.ratio")],
-        "The share of a log that must be uncompacted before compaction starts."
+        "The fraction of a log that must be uncompacted before compaction starts."
     ),
     row!(
         "min.compaction.lag.ms",
@@ -268,7 +276,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(min_compaction_lag_ms: i64),
         &[same("log.cleaner.min.compaction.lag.ms")],
-        "The shortest a record stays uncompacted, in milliseconds."
+        "The minimum time that a record stays uncompacted, in milliseconds."
     ),
     row!(
         "min.insync.replicas",
@@ -276,7 +284,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(1),
         number!(min_insync_replicas: i32),
         &[same("min.insync.replicas")],
-        "How many replicas must be in sync for a write with acks=all to be accepted."
+        "The minimum number of in-sync replicas for a write with acks=all."
     ),
     inert!(
         "preallocate",
@@ -285,7 +293,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         "false",
         NO_PREALLOCATION,
         &[same("log.preallocate")],
-        "Whether a new segment's file gets its full size at once."
+        "Whether the file of a new segment is preallocated."
     ),
     inert!(
         "remote.log.copy.disable",
@@ -323,7 +331,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             set: |c, v| c.retention_bytes = v.number().max(-1)
         },
         &[same("log.retention.bytes")],
-        "How large a partition may grow before its oldest segments are deleted; -1 for no bound."
+        "The size of a partition above which its oldest segments are deleted; -1 for no limit."
     ),
     row!(
         "retention.ms",
@@ -335,7 +343,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
             scaled("log.retention.minutes", MINUTE_MS),
             scaled("log.retention.hours", HOUR_MS)
         ],
-        "How long a segment is kept after its newest record, in milliseconds; -1 for ever."
+        "How long a segment is kept after its newest record, in milliseconds; -1 for no limit."
     ),
     row!(
         "segment.bytes",
@@ -343,7 +351,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(1 << 20),
         number!(segment_bytes: i32),
         &[same("log.segment.bytes")],
-        "How large a segment grows before a new one is begun."
+        "The size at which a new segment is rolled."
     ),
     row!(
         "segment.index.bytes",
@@ -351,7 +359,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(4),
         number!(segment_index_bytes: i32),
         &[same("log.index.size.max.bytes")],
-        "The largest size of an index file."
+        "The maximum size of an index file."
     ),
     row!(
         "segment.jitter.ms",
@@ -359,7 +367,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(0),
         number!(segment_jitter_ms: i64),
         &[same("log.roll.jitter.ms"), scaled("log.roll.jitter.hours", HOUR_MS)],
-        "How much of segment.ms may be taken off at random, so that segments do not roll all at once."
+        "The maximum random time subtracted from segment.ms, so that segments do not all roll at \
+         once."
     ),
     row!(
         "segment.ms",
@@ -367,7 +376,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::at_least(1),
         number!(segment_ms: i64),
         &[same("log.roll.ms"), scaled("log.roll.hours", HOUR_MS)],
-        "How old a segment grows before a new one is begun, in milliseconds."
+        "The age at which a new segment is rolled, in milliseconds."
     ),
     row!(
         "unclean.leader.election.enable",
@@ -375,7 +384,8 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
         Check::Any,
         boolean!(unclean_leader_election),
         &[same("unclean.leader.election.enable")],
-        "Whether a replica outside the in-sync set may lead when no other can, at the price of lost records."
+        "Whether a replica outside the ISR may become leader as a last resort, which can lose \
+         records."
     ),
 ];
 

@@ -134,14 +134,14 @@ pub fn parse_boolean(text: &str) -> Option<bool> {
 pub(crate) fn parse(kind: Kind, text: &str) -> Result<Value, String> {
     let text = text.trim();
     match kind {
-        Kind::Boolean => parse_boolean(text)
-            .map(Value::Boolean)
-            .ok_or_else(|| format!("'{text}' is neither true nor false")),
+        Kind::Boolean => {
+            parse_boolean(text).map(Value::Boolean).ok_or_else(|| format!("'{text}' must be true or false"))
+        }
         Kind::Double if text.parse::<f64>().is_err() => Err(format!("'{text}' is not a number")),
         Kind::String | Kind::Double | Kind::Class | Kind::Password => Ok(Value::Text(text.into())),
         Kind::Int | Kind::Short | Kind::Long => {
             let (min, max) = kind.limits();
-            let number: i64 = text.parse().map_err(|_| format!("'{text}' is not a whole number"))?;
+            let number: i64 = text.parse().map_err(|_| format!("'{text}' is not an integer"))?;
             if number < min || number > max {
                 return Err(format!("{number} is not between {min} and {max}"));
             }
@@ -166,16 +166,16 @@ pub(crate) fn parse_checked(kind: Kind, check: Check, text: &str) -> Result<Valu
         (Check::EachOf(words), Value::List(list)) => each_of(words, list).map(Value::List),
         (Check::Replicas, Value::List(list)) => ThrottledReplicas::parse(list).map(|_| value),
         (Check::Ratio, Value::Text(text)) if parse_ratio(text).is_none() => {
-            Err(format!("'{text}' is no number between 0 and 1"))
+            Err(format!("'{text}' is not a number between 0 and 1"))
         }
-        (Check::OffsetReset, Value::Text(text)) if OffsetReset::parse(text).is_none() => Err(format!(
-            "'{text}' is neither earliest nor latest, nor by_duration: with a duration like PT1H"
-        )),
+        (Check::OffsetReset, Value::Text(text)) if OffsetReset::parse(text).is_none() => {
+            Err(format!("'{text}' must be earliest, latest, or by_duration: with a duration such as PT1H"))
+        }
         (Check::Address, Value::Text(text)) if !text.is_empty() && Address::parse(text).is_none() => {
-            Err(format!("'{text}' does not read HOST:PORT"))
+            Err(format!("'{text}' is not of the form HOST:PORT"))
         }
         (Check::Only { default, reason }, _) if !text.trim().eq_ignore_ascii_case(default) => {
-            Err(format!("'{}' is refused, only '{default}' has an effect: {reason}", text.trim()))
+            Err(format!("'{}' is not supported, only '{default}' is: {reason}", text.trim()))
         }
         _ => Ok(value),
     }
@@ -192,7 +192,7 @@ fn each_of(words: &[&'static str], list: &[Str]) -> Result<Vec<Str>, String> {
     for element in list {
         let word = one_of(words, element)?;
         if found.contains(&word) {
-            return Err(format!("'{element}' stands there twice"));
+            return Err(format!("'{element}' is listed twice"));
         }
         found.push(word);
     }

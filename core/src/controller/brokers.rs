@@ -114,7 +114,8 @@ impl Controller {
         let is_alive = known.is_some_and(|known| !is_gone && soft.is_alive(now, known));
         let keeps_isr = is_alive && cx.config.has_flaw(Flaw::FastRebootKeepsIsr);
         if is_alive && !keeps_isr {
-            let message = format!("Another start of broker {id} may still live; its session has not ended.");
+            let message =
+                format!("Another broker is registered with id {id}, and its session has not expired.");
             return Err(Refusal::new(ErrorCode::DUPLICATE_BROKER_REGISTRATION, message));
         }
         self.check_directories(request)?;
@@ -148,7 +149,7 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::INCONSISTENT_CLUSTER_ID, message));
         }
         if request.broker_id < 0 || request.is_migrating_zk_broker {
-            let message = format!("Broker {} cannot be a broker of this cluster.", request.broker_id);
+            let message = format!("Broker id {} is not valid in this cluster.", request.broker_id);
             return Err(Refusal::new(ErrorCode::INVALID_REGISTRATION, message));
         }
         Ok(())

@@ -249,17 +249,17 @@ pub(crate) fn check_resource(image: &MetadataImage, resource: &Resource) -> Resu
         // It need not exist yet.
         GROUP_RESOURCE => Ok(()),
         BROKER_LOGGER_RESOURCE => {
-            invalid("Loggers are changed by a request of their own to their broker.".into())
+            invalid("Send log level changes in a separate request to the broker concerned.".into())
         }
-        kind => invalid(format!("Resources of type {kind} have no settings here.")),
+        kind => invalid(format!("Resources of type {kind} have no configuration.")),
     }
 }
 
 fn check_value(config: &Config, resource: &Resource, name: &str, value: &str) -> Result<(), ConfigError> {
     match resource.kind {
-        BROKER_RESOURCE if resource.name.is_empty() && store_of_listener(name).is_some() => {
-            Err(ConfigError::value(name, "is set for one broker at a time: each has its own certificate"))
-        }
+        BROKER_RESOURCE if resource.name.is_empty() && store_of_listener(name).is_some() => Err(
+            ConfigError::value(name, "must be set per broker, because each broker has its own certificate"),
+        ),
         BROKER_RESOURCE => check_broker(name, value),
         GROUP_RESOURCE => check_group(config, name, value),
         _ => check_topic(name, value),

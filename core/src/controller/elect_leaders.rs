@@ -113,7 +113,8 @@ impl Controller {
             ElectionType::Unclean => (Election::Unclean, ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE),
         };
         let elected = self.elect(cx, found, index, election);
-        let record = elected.ok_or_else(|| Refusal::new(code, "Nobody who may lead is available."))?;
+        let record = elected
+            .ok_or_else(|| Refusal::new(code, "No eligible replica is available to become leader."))?;
         records.push(record);
         Ok(())
     }

@@ -135,7 +135,7 @@ impl Controller {
     pub(super) fn end_elr(&self) -> Result<Vec<MetadataRecord>, Refusal> {
         for topic in self.image.topics() {
             if let Some((index, _)) = topic.partitions.iter().find(|(_, state)| state.isr.is_empty()) {
-                let message = format!("Nobody is in sync in {}-{index}.", topic.name);
+                let message = format!("The ISR of {}-{index} is empty.", topic.name);
                 return Err(Refusal::new(ErrorCode::INVALID_UPDATE_VERSION, message));
             }
         }

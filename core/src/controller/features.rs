@@ -57,10 +57,10 @@ pub(crate) fn check_beginning(records: &[MetadataRecord]) -> Result<(), String> 
         let is_supported =
             |feature: &Feature| *feature.name == **name && (feature.min..=feature.max).contains(level);
         if *level != 0 && !FEATURES.iter().any(is_supported) {
-            return Err(format!("it asks for {name} {level}, at which this release does not work"));
+            return Err(format!("it requires {name} {level}, which this release does not support"));
         }
     }
-    if says_version { Ok(()) } else { Err(format!("it says nothing about {METADATA_VERSION}")) }
+    if says_version { Ok(()) } else { Err(format!("it does not contain {METADATA_VERSION}")) }
 }
 
 /// The records that set the features of a cluster that begins at a metadata version, or at the newest, with `changed` levels

@@ -23,7 +23,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
     } else if name.len() > NAME_LENGTH_MAX {
         format!("it has {} characters and at most {NAME_LENGTH_MAX} are allowed", name.len())
     } else if !name.bytes().all(legal) {
-        format!("'{name}' contains other characters than ASCII letters, digits, '.', '_' and '-'")
+        format!("'{name}' contains characters other than ASCII letters, digits, '.', '_' and '-'")
     } else {
         return Ok(());
     };

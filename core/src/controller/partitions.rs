@@ -74,7 +74,8 @@ impl Controller {
         let added = usize::try_from(request.count - current)
             .expect("the new number of partitions was checked to be higher");
         if added > PARTITIONS_PER_REQUEST_MAX {
-            let message = format!("At most {PARTITIONS_PER_REQUEST_MAX} partitions are added at once.");
+            let message =
+                format!("At most {PARTITIONS_PER_REQUEST_MAX} partitions can be added in one request.");
             return Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message));
         }
         let factor = topic.partitions.values().next().map_or(1, factor_of).max(1);

@@ -133,7 +133,9 @@ fn check_entity(parts: &[EntityData]) -> Result<Entity, Refusal> {
     }
     if let Part::Named(address) = &mut entity.ip {
         let Ok(parsed) = address.parse::<IpAddr>() else {
-            return Err(invalid(format!("{address} is not a valid IP; names of hosts are not looked up.")));
+            return Err(invalid(format!(
+                "{address} is not a valid IP address; host names are not resolved."
+            )));
         };
         // As connections name it.
         *address = format!("{}", parsed.to_canonical()).into();

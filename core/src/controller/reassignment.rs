@@ -46,7 +46,10 @@ impl Controller {
                 let outcome = if seen.insert((&topic.name, target.partition_index)) {
                     self.alter_reassignment(cx, request, &topic.name, target)
                 } else {
-                    Err(Refusal::new(ErrorCode::INVALID_REQUEST, "The partition is named twice."))
+                    Err(Refusal::new(
+                        ErrorCode::INVALID_REQUEST,
+                        "The partition appears twice in the request.",
+                    ))
                 };
                 let (error_code, error_message) = match outcome {
                     Ok(record) => {

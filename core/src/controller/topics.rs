@@ -66,7 +66,8 @@ impl Controller {
                 Err(Refusal::new(ErrorCode::INVALID_REQUEST, "Duplicate topic name."))
             } else if too_many {
                 let message = format!(
-                    "Excessively large number of partitions per request; at most {PARTITIONS_PER_REQUEST_MAX} are created at once."
+                    "Excessively large number of partitions per request; the limit is \
+                     {PARTITIONS_PER_REQUEST_MAX}."
                 );
                 Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
             } else {

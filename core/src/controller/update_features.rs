@@ -69,7 +69,7 @@ impl Controller {
             let updated = if seen.insert(&update.feature) {
                 self.update_feature(config, request, update, version, kraft_version)
             } else {
-                Err(Refusal::new(ErrorCode::INVALID_REQUEST, "The feature is named twice."))
+                Err(Refusal::new(ErrorCode::INVALID_REQUEST, "The feature appears twice in the request."))
             };
             match updated {
                 Ok(updated) => records.extend(updated),
@@ -152,7 +152,8 @@ impl Controller {
             asked.map_or(self.image.feature(METADATA_VERSION), |update| update.max_version_level);
         if metadata_version < METADATA_VERSION_OF_ELR {
             let message = format!(
-                "It needs {METADATA_VERSION} {METADATA_VERSION_OF_ELR}, and that is {metadata_version}."
+                "It requires {METADATA_VERSION} {METADATA_VERSION_OF_ELR}, but the current level \
+                 is {metadata_version}."
             );
             return Err(Refusal::new(ErrorCode::INVALID_UPDATE_VERSION, message));
         }
@@ -166,9 +167,8 @@ impl Controller {
         let lacks = |who: &str, range: Option<(i16, i16)>| {
             let (min, max) = range.unwrap_or((0, 0));
             let outside = !(min..=max).contains(&level);
-            outside.then(|| {
-                format!("{who} does not support this feature at it: it supports versions {min} to {max}.")
-            })
+            outside
+                .then(|| format!("{who} does not support this level: it supports versions {min} to {max}."))
         };
         let here = FEATURES.iter().find(|feature| feature.name == name);
         let here = lacks("The controller", here.map(|feature| (feature.min, feature.max)));

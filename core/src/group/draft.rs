@@ -72,7 +72,7 @@ impl Draft {
     /// `UNKNOWN_SERVER_ERROR`: they do not fit into one batch of the offsets topic, and nothing is changed.
     pub(super) fn finish(self, cx: &mut Cx<'_>) -> Result<Vec<Record>, Refusal> {
         if !fits(cx, &self.records) {
-            let message = "The change is too large for a batch of the offsets topic.";
+            let message = "The change exceeds the maximum batch size of the offsets topic.";
             return Err(Refusal::new(ErrorCode::UNKNOWN_SERVER_ERROR, message));
         }
         for (timer, wait_ms) in self.timers {

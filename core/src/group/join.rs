@@ -149,7 +149,7 @@ impl ClassicTurn<'_, '_> {
                 self.answer(join.parked, self.joined(id));
             }
             Phase::Completing | Phase::Stable => {
-                let what = if changed { "a member changed its metadata" } else { "the leader joined again" };
+                let what = if changed { "a member changed its metadata" } else { "the leader rejoined" };
                 self.update_member(join, id, protocols);
                 self.rebalance(join.reason(what));
             }
@@ -213,7 +213,7 @@ impl ClassicTurn<'_, '_> {
             && fits(self.cx, core::slice::from_ref(&record));
         if !stays {
             self.group.set_joining(&id, Some(join.parked));
-            return self.rebalance(join.reason("a static member came back"));
+            return self.rebalance(join.reason("a static member rejoined"));
         }
         let mut response = self.joined(&id);
         if join.parked.api_version >= CAN_SKIP_ASSIGNMENT {

@@ -75,7 +75,7 @@ impl ClassicTurn<'_, '_> {
         }
         self.cx.observe(Event::MemberExpired { group: self.id.clone(), member: id.clone() });
         self.remove_member(id);
-        self.rebalance(format!("{id} was silent for its session timeout").into());
+        self.rebalance(format!("the session of member {id} timed out").into());
     }
 }
 

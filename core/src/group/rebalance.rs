@@ -276,7 +276,7 @@ impl ClassicTurn<'_, '_> {
         for id in &unsynced {
             self.remove_member(id);
         }
-        self.prepare_rebalance(format!("{} members did not sync in time", unsynced.len()).into());
+        self.prepare_rebalance(format!("{} members did not send SyncGroup in time", unsynced.len()).into());
     }
 }
 

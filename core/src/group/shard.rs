@@ -306,9 +306,9 @@ impl GroupShard {
                     turn.arm_session(&member.id);
                 }
                 if record.has_to_rejoin {
-                    turn.rebalance("the last member of the consumer protocol is gone".into());
+                    turn.rebalance("the last member that used the consumer protocol left".into());
                 } else if record.members.len() > max {
-                    turn.rebalance("the group is larger than group.max.size allows".into());
+                    turn.rebalance("the group exceeds group.max.size".into());
                 }
             });
         }

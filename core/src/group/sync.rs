@@ -92,7 +92,8 @@ impl ClassicTurn<'_, '_> {
             self.group.state_timestamp = before;
             self.group.phase = Phase::Completing;
             self.fail_syncs(ErrorCode::UNKNOWN_SERVER_ERROR);
-            return self.rebalance("the assignments are too large for the log".into());
+            return self
+                .rebalance("the assignments exceed the maximum batch size of the offsets topic".into());
         }
         self.out.records.push(record);
         let ids: alloc::vec::Vec<Str> = self.group.members.keys().cloned().collect();

@@ -35,10 +35,10 @@ pub enum CheckpointError {
 impl fmt::Display for CheckpointError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotText => f.write_str("is not text"),
-            Self::Version => f.write_str("begins with a version other than 0"),
-            Self::Count => f.write_str("holds another number of entries than it says"),
-            Self::Entry { line } => write!(f, "has an entry that cannot be read in line {line}"),
+            Self::NotText => f.write_str("is not a text file"),
+            Self::Version => f.write_str("has an unsupported version (expected 0)"),
+            Self::Count => f.write_str("has an entry count that does not match its entries"),
+            Self::Entry { line } => write!(f, "has a malformed entry in line {line}"),
         }
     }
 }
@@ -165,7 +165,7 @@ mod tests {
         assert_eq!(parse_offsets(b"0\n1\na 0\n"), Err(CheckpointError::Entry { line: 3 }));
         for entry in ["a 0 x", " 0 1", "a -1 1"] {
             let error = parse_offsets(format!("0\n1\n{entry}\n").as_bytes()).expect_err("damaged");
-            assert_eq!(error.to_string(), "has an entry that cannot be read in line 3");
+            assert_eq!(error.to_string(), "has a malformed entry in line 3");
         }
         assert_eq!(parse_epochs(b"0\n1\n\xff 1\n"), Err(CheckpointError::NotText));
         assert_eq!(parse_partition_metadata(b"version: 1\ntopic_id: x"), None);

@@ -127,8 +127,8 @@ impl Node {
         let directory = &mut self.directories[usize::from(dir)];
         if let Some(log) = directory.logs.keys().next() {
             let reason = format!(
-                "{} holds logs (such as {log}) but no {META_PROPERTIES}; it is damaged or not a log directory: \
-                 restore the file or name an empty directory",
+                "{} contains logs (such as {log}) but no {META_PROPERTIES}; it is damaged or not \
+                 a log directory: restore the file or use an empty directory",
                 place(&self.env.config, dir)
             );
             return self.halt(fx, Reason::Refused(reason));
@@ -153,7 +153,8 @@ impl Node {
         let Some(cluster_id) = known.or_else(|| config.cluster_id.clone()).or(drawn) else {
             let place = place(&self.env.config, *first);
             let reason = format!(
-                "{place} is new, and its node belongs to a cluster with others: set cluster.id to the id that they have"
+                "{place} is not formatted, and this node is part of a multi-node cluster: set \
+                 cluster.id to the id of that cluster"
             );
             return self.halt(fx, Reason::Refused(reason));
         };
@@ -361,7 +362,7 @@ impl Node {
         let mut others = self.online().skip(1);
         if let Some(other) = others.find(|directory| directory.logs.contains_key(name)) {
             return Err(format!(
-                "{} holds {name}, and the directory for metadata is {}: set metadata.log.dir",
+                "{} contains {name}, but the metadata log directory is {}: set metadata.log.dir",
                 place(config, other.index),
                 place(config, 0)
             ));
@@ -370,7 +371,7 @@ impl Node {
         let log = self.online().find_map(|directory| directory.logs.keys().next());
         match log {
             Some(log) if !first.logs.contains_key(name) && (config.roles.controller || !first.is_new) => {
-                Err(format!("the data directory holds logs (such as {log}) but no {name}: {RESTORE}"))
+                Err(format!("the data directory contains logs (such as {log}) but no {name}: {RESTORE}"))
             }
             _ => Ok(()),
         }
@@ -413,14 +414,15 @@ fn check_owner(dir: DirIndex, config: &crate::config::Config, meta: &MetaPropert
     };
     if let Some(expected) = config.cluster_id.as_ref().filter(is_other) {
         return Err(format!(
-            "{} belongs to cluster {theirs}, not to {expected}; name another directory",
+            "{} belongs to cluster {theirs}, not to {expected}; use another directory",
             place(config, dir)
         ));
     }
     if meta.node_id != config.node_id {
         let (theirs, ours) = (meta.node_id, config.node_id);
         return Err(format!(
-            "{} belongs to node {theirs}, not to node {ours}; name another directory or set node.id={theirs}",
+            "{} belongs to node {theirs}, not to node {ours}; use another directory or set \
+             node.id={theirs}",
             place(config, dir)
         ));
     }

@@ -214,16 +214,16 @@ impl MetaProperties {
     /// # Errors
     /// What is wrong with it, in words.
     pub(crate) fn parse(content: &[u8]) -> Result<Self, String> {
-        let text = core::str::from_utf8(content).map_err(|_| String::from("it is not text"))?;
-        let entries =
-            properties::parse(text).map_err(|at| format!("line {} has an escape that is none", at.line))?;
+        let text = core::str::from_utf8(content).map_err(|_| String::from("it is not a text file"))?;
+        let entries = properties::parse(text)
+            .map_err(|at| format!("line {} has an invalid escape sequence", at.line))?;
         let values: SortedMap<&str, &str> =
             entries.iter().map(|entry| (&*entry.key, entry.value.trim())).collect();
         let value = |key: &str| values.get(key).copied().ok_or_else(|| format!("{key} is missing"));
         let node_id = values.get("node.id").or_else(|| values.get("broker.id"));
         let node_id = node_id.ok_or("node.id is missing")?;
         let id = |key: &str, text: &str| {
-            Uuid::from_base64(text).ok_or_else(|| format!("{key} {text:?} is not an id"))
+            Uuid::from_base64(text).ok_or_else(|| format!("{key} {text:?} is not a valid id"))
         };
         Ok(Self {
             cluster_id: match value("cluster.id")? {
@@ -320,7 +320,7 @@ mod tests {
                 .unwrap_err()
                 .contains("not a number")
         );
-        assert!(MetaProperties::parse(&[0xff, 0xfe]).unwrap_err().contains("not text"));
+        assert!(MetaProperties::parse(&[0xff, 0xfe]).unwrap_err().contains("not a text file"));
     }
 
     /// Goal: topics may hold dashes; what is not `<topic>-<n>` is no log.

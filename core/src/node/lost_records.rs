@@ -99,7 +99,7 @@ impl Node {
         if self.assignments.is_loss_unknown(id) {
             return; // Somebody else leads as soon as the controller knows, and loads what is whole.
         }
-        let reason = format!("the log of {name} is damaged below its end and cannot be loaded");
+        let reason = format!("the log of {name} is corrupt before its end and cannot be loaded");
         self.halt(fx, Reason::Refused(reason));
     }
 
@@ -113,8 +113,8 @@ impl Node {
     ) {
         let name = &self.partitions[&id].name;
         let reason = format!(
-            "the log of {name} ends at offset {end}, but everything below {expected} was synced: records were \
-             lost; restore {name} from a backup"
+            "the log of {name} ends at offset {end}, but was synced up to offset {expected}: \
+             records were lost; restore {name} from a backup"
         );
         self.halt(fx, Reason::Refused(reason));
     }

@@ -286,8 +286,9 @@ impl Node {
         let directory = online.find(is_nameless)?;
         let place = directory.path(&format!("{name}"));
         Some(format!(
-            "{} of log directory {} holds records, and its partition.metadata is missing or damaged: restore that file, or move \
-             the directory away to have the partition copied from its other replicas",
+            "{} in log directory {} contains records, but its partition.metadata is missing or \
+             damaged: restore that file, or move the directory away so that the partition is \
+             copied from another replica",
             place.name, directory.index
         ))
     }

@@ -19,15 +19,15 @@ impl Node {
         let reason = match self.phase {
             Phase::Serving if !is_fenced() => return Ok(()),
             Phase::Serving => "the controller has fenced this broker",
-            Phase::New | Phase::Directories => "it reads its data directories",
-            Phase::Metadata => "it reads the metadata log",
+            Phase::New | Phase::Directories => "loading the log directories",
+            Phase::Metadata => "loading the metadata log",
             Phase::Registering => "the controller has not registered this broker yet",
             Phase::Logs if !self.opening.is_empty() => {
                 return Err(format!("{} logs are still being opened", self.opening.len()));
             }
-            Phase::Logs => "the controller has not let this broker in yet",
-            Phase::Stopping => "it stops",
-            Phase::Halted => "it has ended",
+            Phase::Logs => "the controller has not unfenced this broker yet",
+            Phase::Stopping => "shutting down",
+            Phase::Halted => "stopped",
         };
         Err(reason.to_string())
     }

@@ -80,8 +80,10 @@ fn refusal(request: &messages::Request, broker: &str, error_code: ErrorCode, rea
             let responses = $request.resources.iter().map(|resource| {
                 let is_cause =
                     resource.resource_type == BROKER_RESOURCE && *resource.resource_name == *broker;
-                let other =
-                    format!("Not applied: the change of broker {broker} in the same request was refused.");
+                let other = format!(
+                    "Not applied: the change for broker {broker} in the same request was \
+                         rejected."
+                );
                 $module::AlterConfigsResourceResponse {
                     error_code,
                     error_message: Some(if is_cause { reason.into() } else { other.into() }),

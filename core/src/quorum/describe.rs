@@ -68,7 +68,7 @@ impl Quorum {
         match (&self.role, asked) {
             (_, Err(_)) => {
                 partition.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-                partition.error_message = Some("the quorum has one partition".into());
+                partition.error_message = Some("the metadata log has only partition 0".into());
             }
             (Role::Leader(leader), Ok(_)) => {
                 partition.high_watermark = leader.high_watermark();
@@ -85,7 +85,7 @@ impl Quorum {
             }
             _ => {
                 partition.error_code = ErrorCode::NOT_LEADER_OR_FOLLOWER;
-                partition.error_message = Some("another controller leads the quorum".into());
+                partition.error_message = Some("this controller is not the quorum leader".into());
             }
         }
         let response = DescribeQuorumResponse {

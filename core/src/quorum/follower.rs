@@ -292,8 +292,9 @@ impl Quorum {
         let end = turn.log.truncation(parting);
         if end < self.high_watermark {
             let reason = format!(
-                "the leader of epoch {} ends its history at offset {end}, but this node knows that everything below \
-                 {} is committed: a majority of the voters has lost records; do not start it before they are restored",
+                "the log of the leader of epoch {} ends at offset {end}, but this node has \
+                 committed up to offset {}: a majority of the voters has lost records; do not \
+                 start this node before they are restored",
                 self.election.epoch, self.high_watermark
             );
             turn.tell(QuorumEvent::Refused(reason));

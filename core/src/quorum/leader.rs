@@ -319,9 +319,9 @@ impl Quorum {
         let is_alone =
             self.followers_needed(turn.cx) > 0 && leader.majority_deadline <= turn.cx.now.monotonic;
         let reason = match () {
-            () if self.is_stopping => "it stops",
-            () if is_removed => "it is not a voter any more",
-            () if is_alone => "no majority fetches from it",
+            () if self.is_stopping => "the node is shutting down",
+            () if is_removed => "the node is no longer a voter",
+            () if is_alone => "a majority of the voters has stopped fetching",
             () => {
                 self.tell_voters(turn);
                 return false;

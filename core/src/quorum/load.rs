@@ -146,8 +146,8 @@ impl Quorum {
         match self.snapshots.newest() {
             Some(older) => self.read(turn, vec![Reading::Snapshot(older)]),
             None => turn.tell(QuorumEvent::Refused(format!(
-                "{METADATA_TOPIC}-0/{} is damaged: {problem}; restore it from a backup, or remove it if the \
-                 metadata log still begins at offset 0",
+                "{METADATA_TOPIC}-0/{} is damaged: {problem}; restore it from a backup, or remove \
+                 it if the metadata log still starts at offset 0",
                 id.file_name()
             ))),
         }
@@ -192,15 +192,16 @@ impl Quorum {
         }
         if start > end {
             return Err(format!(
-                "the metadata log begins at offset {start}, but its newest snapshot ends at {end}: a snapshot is \
-                 missing from the data directory"
+                "the metadata log starts at offset {start}, but its newest snapshot ends at \
+                 {end}: a snapshot is missing from the data directory"
             ));
         }
         if self.is_only_voter(turn.cx) {
             // A snapshot covers what was committed, and what was committed was synced.
             return Err(format!(
-                "the metadata log ends at offset {log_end} and does not go on behind its newest snapshot, which ends at \
-                 {end}: records were lost; restore {METADATA_TOPIC}-0 from a backup"
+                "the metadata log ends at offset {log_end} and does not continue from its newest \
+                 snapshot, which ends at {end}: records were lost; restore {METADATA_TOPIC}-0 \
+                 from a backup"
             ));
         }
         Ok(true)
@@ -218,8 +219,8 @@ impl Quorum {
         match self.check_stored_voters(turn.cx) {
             Ok(()) if self.has_lost_records && self.is_only_voter(turn.cx) => {
                 let reason = format!(
-                    "the metadata log ends at offset {} and had been synced further: records were lost, and no other voter has \
-                     them; restore {METADATA_TOPIC}-0 from a backup",
+                    "the metadata log ends at offset {}, but was synced beyond it: records were \
+                     lost, and no other voter has them; restore {METADATA_TOPIC}-0 from a backup",
                     turn.log.log_end_offset
                 );
                 turn.tell(QuorumEvent::Refused(reason));
@@ -241,8 +242,9 @@ impl Quorum {
             return Ok(());
         }
         Err(format!(
-            "{METADATA_TOPIC}-0/{QUORUM_STATE} names the voters {stored:?}, and node {} is configured with \
-             {configured:?}: start it with controller.quorum.voters as they were",
+            "{METADATA_TOPIC}-0/{QUORUM_STATE} lists the voters {stored:?}, but node {} is \
+             configured with {configured:?}: restore the previous value of \
+             controller.quorum.voters",
             cx.config.node_id
         ))
     }

@@ -323,8 +323,9 @@ impl Quorum {
                 assert!(log.log_end_offset <= end, "the log was not truncated to {end}");
                 if log.log_end_offset < self.high_watermark {
                     return vec![QuorumEvent::Refused(format!(
-                        "the metadata log was cut to offset {end} and ends at {}, below what is committed: the disk \
-                         has lost records; restore {METADATA_TOPIC}-0 from a backup, or empty it if others have them",
+                        "the metadata log was truncated to offset {end} and ends at {}, below the \
+                         high watermark: the disk has lost records; restore {METADATA_TOPIC}-0 \
+                         from a backup, or empty it if other voters have the records",
                         log.log_end_offset
                     ))];
                 }

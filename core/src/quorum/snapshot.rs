@@ -99,7 +99,7 @@ pub(crate) fn decode(file: Bytes) -> Result<Content, String> {
         let batch = batch.map_err(|error| format!("batch {index}: {error}"))?;
         batch.verify_crc().map_err(|error| format!("batch {index}: {error}"))?;
         if has_footer {
-            return Err("something follows the footer".into());
+            return Err("there is data after the footer".into());
         }
         if !batch.is_control() {
             read_batch(&batch, &mut content.records)?;
@@ -112,10 +112,10 @@ pub(crate) fn decode(file: Bytes) -> Result<Content, String> {
             }
         }
         if !has_header {
-            return Err("there is no header".into());
+            return Err("the header is missing".into());
         }
     }
-    if has_footer { Ok(content) } else { Err("there is no footer".into()) }
+    if has_footer { Ok(content) } else { Err("the footer is missing".into()) }
 }
 
 /// The metadata records in a snapshot's file.

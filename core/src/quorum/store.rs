@@ -80,11 +80,11 @@ impl StoredState {
     /// # Errors
     /// What is wrong with it, in words.
     pub(crate) fn parse(content: &[u8]) -> Result<Self, String> {
-        let text = core::str::from_utf8(content).map_err(|_| String::from("it is not text"))?;
-        let json = Json::parse(text).ok_or("it is not JSON")?;
+        let text = core::str::from_utf8(content).map_err(|_| String::from("it is not a text file"))?;
+        let json = Json::parse(text).ok_or("it is not valid JSON")?;
         let number = |name: &str| json.number(name).ok_or_else(|| format!("{name} is missing"));
         let small =
-            |name: &str| i32::try_from(number(name)?).map_err(|_| format!("{name} does not fit 32 bits"));
+            |name: &str| i32::try_from(number(name)?).map_err(|_| format!("{name} does not fit in 32 bits"));
         let version = match number("data_version")? {
             0 => StateVersion::Static,
             1 => StateVersion::Dynamic,
@@ -109,7 +109,7 @@ impl StoredState {
             }
             StateVersion::Dynamic => {
                 let text = json.text("votedDirectoryId").ok_or("votedDirectoryId is missing")?;
-                directory = Uuid::from_base64(text).ok_or("votedDirectoryId is no id")?;
+                directory = Uuid::from_base64(text).ok_or("votedDirectoryId is not a valid id")?;
             }
         }
         let voted = voted.map(|id| ReplicaKey { id, directory });
@@ -162,8 +162,8 @@ mod tests {
     #[test]
     fn a_damaged_file_is_refused() {
         for (content, reason) in [
-            (&b""[..], "not JSON"),
-            (b"\xff", "not text"),
+            (&b""[..], "not valid JSON"),
+            (b"\xff", "not a text file"),
             (b"{}", "data_version is missing"),
             (br#"{"data_version":2}"#, "unknown"),
             (br#"{"leaderId":1,"votedId":-1,"data_version":1}"#, "leaderEpoch is missing"),

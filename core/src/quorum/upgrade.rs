@@ -60,7 +60,7 @@ impl Quorum {
     /// `VOTER_NOT_FOUND`: it is not configured here.
     pub(super) fn note_voter(&mut self, id: BrokerId, node: VoterNode) -> Result<(), Refusal> {
         if self.voters.latest().voters.key(id).is_none() {
-            return Err((ErrorCode::VOTER_NOT_FOUND, "there is no configured voter of this id"));
+            return Err((ErrorCode::VOTER_NOT_FOUND, "no configured voter has this id"));
         }
         let Role::Leader(leader) = &mut self.role else { unreachable!("the role was checked to be Leader") };
         leader.reported_voters.insert(id, node);
@@ -72,7 +72,9 @@ impl Quorum {
     /// # Errors
     /// Who has not said enough of itself.
     fn recorded_voters(&self, config: &Config) -> Result<VoterSet, String> {
-        let Role::Leader(leader) = &self.role else { return Err("This controller does not lead.".into()) };
+        let Role::Leader(leader) = &self.role else {
+            return Err("This controller is not the quorum leader.".into());
+        };
         let own = VoterNode {
             directory: self.identity.directory_id,
             endpoints: Endpoint::of_node(config),
@@ -85,7 +87,7 @@ impl Quorum {
                 if config.has_flaw(Flaw::SilentVoterLeftOut) {
                     continue;
                 }
-                return Err(format!("Voter {id} has not told the leader yet where it is found."));
+                return Err(format!("Voter {id} has not sent its endpoints to the leader yet."));
             };
             let (min, max) = node.kraft_versions;
             if !(min..=max).contains(&(StateVersion::Dynamic as i16)) {
@@ -128,7 +130,7 @@ impl Quorum {
                 leader.know_disks(&membership.voters);
             }
             Err(_) => {
-                let why = "a voter has not told the leader yet where it is found";
+                let why = "a voter has not sent its endpoints to the leader yet";
                 change.refuse(turn, (ErrorCode::INVALID_UPDATE_VERSION, why));
             }
         }

@@ -142,7 +142,7 @@ impl Quorum {
         if membership.voters.key(key.id).is_some() {
             return Err((
                 ErrorCode::DUPLICATE_VOTER,
-                "the voter exists; remove it first if its disk was replaced",
+                "the voter already exists; remove it first if its disk was replaced",
             ));
         }
         let Role::Leader(leader) = &self.role else { unreachable!("the role was checked to be Leader") };
@@ -153,10 +153,16 @@ impl Quorum {
         let fetch_timeout_ms = turn.cx.config.quorum_fetch_timeout_ms;
         if fetched.is_none_or(|last| last.monotonic.after_ms(fetch_timeout_ms) < limit) {
             // With a vote, it could be needed for a majority at once, and for its own removal.
-            return Err((ErrorCode::REQUEST_TIMED_OUT, "the new voter does not fetch; is it running?"));
+            return Err((
+                ErrorCode::REQUEST_TIMED_OUT,
+                "the new voter is not fetching; check that it is running",
+            ));
         }
         if caught_up.is_none_or(|last| last.monotonic.after_ms(CAUGHT_UP_MS) < limit) {
-            return Err((ErrorCode::REQUEST_TIMED_OUT, "the new voter has not fetched the whole log yet"));
+            return Err((
+                ErrorCode::REQUEST_TIMED_OUT,
+                "the new voter has not caught up with the leader yet",
+            ));
         }
         let node = VoterNode { directory: key.directory, endpoints, kraft_versions: KRAFT_VERSIONS };
         membership.voters.0.insert(key.id, node);
@@ -192,7 +198,7 @@ impl Quorum {
         let mut membership = self.check_may_change(turn)?.clone();
         let key = ReplicaKey { id: request.voter_id, directory: request.voter_directory_id };
         if membership.voters.key(key.id) != Some(key) {
-            return Err((ErrorCode::VOTER_NOT_FOUND, "there is no voter of this id and directory"));
+            return Err((ErrorCode::VOTER_NOT_FOUND, "no voter has this id and directory id"));
         }
         if membership.voters.len() == 1 {
             return Err((ErrorCode::INVALID_REQUEST, "the last voter cannot be removed"));
@@ -254,7 +260,7 @@ impl Quorum {
         }
         let mut membership = self.check_may_change(turn)?.clone();
         if membership.voters.key(key.id) != Some(key) {
-            return Err((ErrorCode::VOTER_NOT_FOUND, "there is no voter of this id and directory"));
+            return Err((ErrorCode::VOTER_NOT_FOUND, "no voter has this id and directory id"));
         }
         let before = membership.voters.0.insert(key.id, node.clone());
         Ok((before != Some(node)).then_some(membership))
@@ -263,9 +269,9 @@ impl Quorum {
     /// # Errors
     /// `INCONSISTENT_CLUSTER_ID`, `NOT_LEADER_OR_FOLLOWER`.
     pub(super) fn check_leads(&self, cluster_id: Option<&Str>) -> Result<(), Refusal> {
-        self.check_cluster(cluster_id).map_err(|code| (code, "this is another cluster"))?;
+        self.check_cluster(cluster_id).map_err(|code| (code, "the cluster id does not match"))?;
         let led = self.check_led(self.election.epoch);
-        led.map_err(|code| (code, "another controller leads the quorum"))
+        led.map_err(|code| (code, "this controller is not the quorum leader"))
     }
 
     /// The voters, if they may change now.
@@ -277,14 +283,23 @@ impl Quorum {
         let Role::Leader(leader) = &self.role else { unreachable!("the role was checked to be Leader") };
         let membership = self.voters.latest();
         if membership.version == StateVersion::Static {
-            return Err((ErrorCode::UNSUPPORTED_VERSION, "the voters are configured: kraft.version is 0"));
+            return Err((
+                ErrorCode::UNSUPPORTED_VERSION,
+                "the quorum is static (kraft.version is 0); upgrade to kraft.version 1 first",
+            ));
         }
         if !leader.is_active() {
-            return Err((ErrorCode::REQUEST_TIMED_OUT, "the leader has committed nothing in its epoch yet"));
+            return Err((
+                ErrorCode::REQUEST_TIMED_OUT,
+                "the leader has not committed a record in its epoch yet; try again",
+            ));
         }
         let is_under_way = self.voters.uncommitted(self.high_watermark).is_some();
         if is_under_way && !turn.cx.config.has_flaw(Flaw::TwoVoterChangesInFlight) {
-            return Err((ErrorCode::REQUEST_TIMED_OUT, "another change of the voters is not committed yet"));
+            return Err((
+                ErrorCode::REQUEST_TIMED_OUT,
+                "another voter change is not committed yet; try again",
+            ));
         }
         Ok(membership)
     }
@@ -336,7 +351,10 @@ impl Quorum {
             if change.offset < high_watermark || !change.waits_for_commit {
                 change.answer(turn, Ok(()));
             } else if change.deadline <= now {
-                let refusal = (ErrorCode::REQUEST_TIMED_OUT, "it is not committed yet, and may be later");
+                let refusal = (
+                    ErrorCode::REQUEST_TIMED_OUT,
+                    "the change is not committed yet, but may still take effect",
+                );
                 change.answer(turn, Err(refusal));
             }
         }
@@ -422,12 +440,12 @@ impl Quorum {
 /// `INVALID_REQUEST`: the voter has no name, or is not found where the others look.
 fn check_voter(turn: &QuorumTurn<'_, '_>, key: ReplicaKey, endpoints: &[Endpoint]) -> Result<(), Refusal> {
     if key.id < 0 || key.directory.is_zero() {
-        return Err((ErrorCode::INVALID_REQUEST, "a voter has an id and a directory"));
+        return Err((ErrorCode::INVALID_REQUEST, "a voter needs a valid id and directory id"));
     }
     let name = turn.cx.config.controller_listeners.first();
     if endpoints.iter().any(|endpoint| Some(&endpoint.name) == name) {
         Ok(())
     } else {
-        Err((ErrorCode::INVALID_REQUEST, "the voter has no listener of the name that controllers use"))
+        Err((ErrorCode::INVALID_REQUEST, "the voter has no endpoint for the controller listener"))
     }
 }

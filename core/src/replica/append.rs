@@ -72,7 +72,7 @@ impl Partition {
         if header.base_offset != 0 {
             return Err(AppendError::new(
                 ErrorCode::INVALID_RECORD,
-                "the base offset of a produced batch is 0",
+                "the base offset of a produced batch must be 0",
             ));
         }
         self.check_size(batch)?;
@@ -80,17 +80,23 @@ impl Partition {
             return Err(AppendError::new(ErrorCode::INVALID_RECORD, "clients may not write control batches"));
         }
         if view.is_transactional() && header.producer_id < 0 {
-            return Err(AppendError::new(ErrorCode::INVALID_RECORD, "a transaction needs a producer id"));
+            return Err(AppendError::new(
+                ErrorCode::INVALID_RECORD,
+                "a transactional batch needs a producer id",
+            ));
         }
         // The client wrote the delta: one more than it may be more than there is.
         if facts.record_count < 1 || header.last_offset_delta != facts.record_count - 1 {
             return Err(AppendError::new(
                 ErrorCode::INVALID_RECORD,
-                "record count and last offset delta differ",
+                "the record count does not match the last offset delta",
             ));
         }
         if header.producer_id >= 0 && header.base_sequence < 0 {
-            return Err(AppendError::new(ErrorCode::INVALID_RECORD, "a producer id needs a sequence"));
+            return Err(AppendError::new(
+                ErrorCode::INVALID_RECORD,
+                "a batch with a producer id needs a sequence number",
+            ));
         }
         self.check_keys(&view, facts)?;
         self.check_timestamps(cx, &view, facts)?;
@@ -117,7 +123,7 @@ impl Partition {
         if !self.config.cleanup_policy.compact || !facts.has_null_key {
             return Ok(());
         }
-        let message = "a compacted topic takes no record without a key";
+        let message = "a compacted topic does not accept records without a key";
         let records = offending(view, |_, key| key.is_none().then(|| String::from(message)));
         Err(AppendError { code: ErrorCode::INVALID_RECORD, message: Some(message.into()), records })
     }
@@ -137,9 +143,11 @@ impl Partition {
             return Ok(());
         }
         let records = offending(view, |timestamp, _| {
-            (!allowed(timestamp)).then(|| format!("timestamp {timestamp} lies outside {earliest}..={latest}"))
+            (!allowed(timestamp)).then(|| {
+                format!("timestamp {timestamp} is outside the allowed range of {earliest} to {latest}")
+            })
         });
-        let message = Some(String::from("a timestamp lies outside what the topic allows"));
+        let message = Some(String::from("a timestamp is outside the range that the topic allows"));
         Err(AppendError { code: ErrorCode::INVALID_TIMESTAMP, message, records })
     }
 
@@ -316,7 +324,7 @@ mod tests {
         let compacted = CleanupPolicy { delete: false, compact: true };
         let config = TopicConfig { cleanup_policy: compacted, ..TopicConfig::default() };
         let error = judge(config.clone(), &batch, &facts_of(&batch)).expect_err("no key");
-        let message = String::from("a compacted topic takes no record without a key");
+        let message = String::from("a compacted topic does not accept records without a key");
         assert_eq!((error.code, error.records), (ErrorCode::INVALID_RECORD, vec![(1, message)]));
         let facts = Inspected { has_null_key: false, ..facts_of(&batch) };
         assert_eq!(judge(config, &batch, &facts), Ok(Prepared::Ready));

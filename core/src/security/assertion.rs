@@ -77,7 +77,7 @@ impl Assertion {
             None | Some("RS256") => Algorithm::Rsa(256),
             Some("ES256") => Algorithm::Ecdsa(256),
             Some(other) => {
-                return Err(ConfigError::value(ALGORITHM, format!("'{other}' is neither RS256 nor ES256")));
+                return Err(ConfigError::value(ALGORITHM, format!("'{other}' must be RS256 or ES256")));
             }
         };
         let missing = || ConfigError::value(KEY_FILE, format!("is missing: set it, or set {FILE}"));

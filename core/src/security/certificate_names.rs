@@ -78,7 +78,7 @@ impl CertificateNames {
                 rules.push(Rule::Default);
                 behind
             } else if let Some(rule) = rest.strip_prefix("RULE:") {
-                let wrong = || format!("'{rest}' does not read RULE:PATTERN/REPLACEMENT/");
+                let wrong = || format!("'{rest}' is not of the form RULE:PATTERN/REPLACEMENT/");
                 let (pattern, behind) = until_slash(rule).ok_or_else(wrong)?;
                 let (replacement, behind) = until_slash(behind).ok_or_else(wrong)?;
                 let (case, behind) = match behind.strip_prefix('L') {
@@ -91,18 +91,21 @@ impl CertificateNames {
                 let compiled =
                     compile_anywhere(pattern).zip(compile_anywhere(&format!(r"\A(?:{pattern})\z")));
                 let (anywhere, whole) = compiled.ok_or_else(|| {
-                    format!("'{pattern}' is no regular expression, or has parts that are not understood here: (?=, (?!, (?<")
+                    format!(
+                        "'{pattern}' is not a valid regular expression, or uses an unsupported \
+                         construct: (?=, (?!, (?<"
+                    )
                 })?;
                 rules.push(Rule::Pattern { whole, anywhere, replacement: replacement.into(), case });
                 behind
             } else {
-                return Err(format!("'{rest}' begins neither with RULE: nor with DEFAULT"));
+                return Err(format!("'{rest}' must start with RULE: or DEFAULT"));
             };
             rest = behind.trim_start();
             match rest.strip_prefix(',') {
                 Some(behind) => rest = behind.trim_start(),
                 None if rest.is_empty() => {}
-                None => return Err(format!("'{rest}' stands behind a rule, where a comma should")),
+                None => return Err(format!("expected a comma after the rule, but found '{rest}'")),
             }
         }
         Ok(Self { text: text.trim().into(), rules })

@@ -89,7 +89,8 @@ impl KerberosNames {
     /// What is no rule, in words.
     pub fn parse(text: &str, realm: &str) -> Result<Self, String> {
         let rules = text.split(',').map(str::trim).filter(|rule| !rule.is_empty());
-        let rules = rules.map(|rule| Rule::parse(rule).ok_or_else(|| format!("'{rule}' is no rule")));
+        let rules =
+            rules.map(|rule| Rule::parse(rule).ok_or_else(|| format!("'{rule}' is not a valid rule")));
         let rules = rules.collect::<Result<_, _>>()?;
         Ok(Self { text: text.into(), realm: realm.into(), rules })
     }

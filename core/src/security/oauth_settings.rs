@@ -153,8 +153,7 @@ impl<'a> Settings<'a> {
 
     pub(super) fn boolean(self, key: &str) -> Result<bool, ConfigError> {
         let Some(text) = self.text(key) else { return Ok(false) };
-        parse_boolean(&text)
-            .ok_or_else(|| ConfigError::value(key, format!("'{text}' is neither true nor false")))
+        parse_boolean(&text).ok_or_else(|| ConfigError::value(key, format!("'{text}' must be true or false")))
     }
 
     pub(super) fn url(self, key: &str) -> Result<Option<Str>, ConfigError> {

@@ -42,7 +42,7 @@ impl TicketSource {
         let says = |name: &str| option(name).and_then(parse_boolean).unwrap_or_default();
         let keytab = path("keyTab");
         if says("useKeyTab") && keytab.is_none() {
-            return Err(ConfigError::value(JAAS, "useKeyTab is true, and keyTab names no file"));
+            return Err(ConfigError::value(JAAS, "useKeyTab is true, but keyTab is not set"));
         }
         let principal = option("principal").map(Str::from);
         let given = get(SERVICE).filter(|name| !name.trim().is_empty());
@@ -50,7 +50,7 @@ impl TicketSource {
         if let (Some(one), Some(other)) = (&given, &in_module)
             && one != other
         {
-            return Err(ConfigError::value(SERVICE, "is another one than serviceName in sasl.jaas.config"));
+            return Err(ConfigError::value(SERVICE, "differs from serviceName in sasl.jaas.config"));
         }
         // A node is called as the others are.
         let own = principal.as_deref().and_then(|name| Some(Str::from(name.split_once('/')?.0)));

@@ -36,7 +36,7 @@ const HANDLER: &str = "sasl.server.callback.handler.class";
 const LOGIN_HANDLER: &str = "sasl.login.callback.handler.class";
 const LOCAL_RULES: &str = "sasl.kerberos.principal.to.local.rules";
 
-const NO_CLASS: &str = "no Java class is loaded that could decide who is let in, or log in";
+const NO_CLASS: &str = "Klamm cannot load Java authentication classes";
 
 /// Keys that may stand behind the names of a listener and of a mechanism.
 const OF_ONE: [&str; 7] =
@@ -213,7 +213,7 @@ impl Reader<'_> {
     fn parse(&mut self, name: &str, text: &str, min: i64) -> Option<i64> {
         let number = text.parse::<i64>().ok().filter(|number| *number >= min);
         if number.is_none() {
-            self.refuse(name, format!("'{text}' is no whole number from {min} on"));
+            self.refuse(name, format!("'{text}' is not an integer of at least {min}"));
         }
         number
     }
@@ -227,7 +227,10 @@ impl Reader<'_> {
         let mut mechanisms = BTreeMap::new();
         for name in text.split(',').map(str::trim).filter(|name| !name.is_empty()) {
             let Some(mechanism) = Mechanism::parse(name) else {
-                let reason = format!("{name} is not there for listener {listener}; there are {}", choice());
+                let reason = format!(
+                    "{name} is not supported on listener {listener}; supported mechanisms: {}",
+                    choice()
+                );
                 self.refuse(&key, reason);
                 continue;
             };
@@ -237,7 +240,8 @@ impl Reader<'_> {
                 && self.find(&keys_of(listener, mechanism, JAAS, false)).is_none()
             {
                 let reason = format!(
-                    "{name} is not there for listener {listener}: it has no keytab; there are {}",
+                    "{name} cannot be used on listener {listener} without a keytab; supported \
+                     mechanisms: {}",
                     choice()
                 );
                 self.refuse(&key, reason);
@@ -247,7 +251,7 @@ impl Reader<'_> {
             mechanisms.insert(mechanism, config);
         }
         if mechanisms.is_empty() && self.errors.is_empty() {
-            self.refuse(&key, format!("names nothing by which clients of {listener} could log in"));
+            self.refuse(&key, format!("must name at least one SASL mechanism for listener {listener}"));
         }
         mechanisms
     }

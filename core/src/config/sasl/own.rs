@@ -18,9 +18,10 @@ impl Reader<'_> {
             *mechanism != Mechanism::Gssapi || has_keytab || self.given.contains_key(key)
         };
         let Some(mechanism) = Mechanism::parse(text).filter(is_meant) else {
-            let why = if Mechanism::parse(text).is_some() { " (it has no keytab)" } else { "" };
+            let why = if Mechanism::parse(text).is_some() { " without a keytab" } else { "" };
             let reason = format!(
-                "{text} is not there for nodes{why}, and they find each other by {listener}; there are {}",
+                "{text} cannot be used{why} between nodes on listener {listener}; supported \
+                 mechanisms: {}",
                 choice()
             );
             self.refuse(key, reason);
@@ -45,7 +46,8 @@ impl Reader<'_> {
             _ => {
                 self.refuse(
                     &key,
-                    "username and password are missing, with which this node logs in at others",
+                    "needs the username and password with which this node authenticates to other \
+                     nodes",
                 );
                 None
             }

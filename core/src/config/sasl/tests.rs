@@ -132,11 +132,11 @@ fn clients_of_kerberos_have_names() {
 fn what_cannot_be_honoured_is_refused() {
     const KEY: &str = "listener.name.in.plain.sasl.jaas.config";
     for (lines, key, word) in [
-        (&[][..], ENABLED, "GSSAPI is not there"),
+        (&[][..], ENABLED, "GSSAPI cannot be used"),
         (&[(ENABLED, "PLAIN")], KEY, "is missing"),
         (&[(ENABLED, "PLAIN"), (KEY, "A required user_a=\"hush\"")], KEY, "semicolon"),
         (&[(ENABLED, "PLAIN"), (KEY, "x.ScramLoginModule required;")], KEY, "PlainLoginModule"),
-        (&[(ENABLED, "")], ENABLED, "names nothing"),
+        (&[(ENABLED, "")], ENABLED, "at least one"),
         (
             &[(ENABLED, "SCRAM-SHA-256"), (BETWEEN_BROKERS, "GSSAPI")],
             "listener.name.in.gssapi.sasl.jaas.config",
@@ -147,7 +147,7 @@ fn what_cannot_be_honoured_is_refused() {
             token_source::URL,
             "token endpoint",
         ),
-        (&[(ENABLED, "SCRAM-SHA-256"), (DELAY, "soon")], DELAY, "no whole number"),
+        (&[(ENABLED, "SCRAM-SHA-256"), (DELAY, "soon")], DELAY, "not an integer"),
         (
             &[(ENABLED, "SCRAM-SHA-256"), ("sasl.server.callback.handler.class", "org.example.Mine")],
             "sasl.server.callback.handler.class",

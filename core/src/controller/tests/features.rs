@@ -81,7 +81,7 @@ fn eligible_replicas_begin_and_end_safely() {
     }
     let (code, text, _) = world.update(&[(ELR, 0, SAFE)], false);
     assert_eq!(code, ErrorCode::INVALID_UPDATE_VERSION);
-    assert!(text.contains("Nobody is in sync in t-0"), "{text}");
+    assert!(text.contains("The ISR of t-0 is empty"), "{text}");
     world.beat(1, |_| {});
     assert_eq!((&world.state("t").isr[..], &world.state("t").elr[..]), (&[1][..], &[2][..]));
     assert_eq!(world.update(&[(ELR, 0, SAFE)], false).0, ErrorCode::NONE);

@@ -238,7 +238,7 @@ fn creations_are_refused_with_kafkas_codes() {
     let count = CreatableTopic { num_partitions: 1, ..assigned("t", &[(0, &[1])]) };
     for (topic, code, message) in [
         (topic("", 1, 1), E::INVALID_TOPIC_EXCEPTION, "empty"),
-        (topic("a b", 1, 1), E::INVALID_TOPIC_EXCEPTION, "other characters"),
+        (topic("a b", 1, 1), E::INVALID_TOPIC_EXCEPTION, "characters other than"),
         (topic("__cluster_metadata", 1, 1), E::TOPIC_AUTHORIZATION_FAILED, "prohibited"),
         (topic("old_topic", 1, 1), E::TOPIC_ALREADY_EXISTS, "already exists"),
         (topic("old.topic", 1, 1), E::INVALID_TOPIC_EXCEPTION, "collides with existing topic: old_topic"),
@@ -246,9 +246,9 @@ fn creations_are_refused_with_kafkas_codes() {
         (topic("t", -2, 1), E::INVALID_PARTITIONS, "larger than 0"),
         (topic("t", 1, 0), E::INVALID_REPLICATION_FACTOR, "larger than 0"),
         (topic("t", 1, 4), E::INVALID_REPLICATION_FACTOR, "only 3 broker(s) are registered"),
-        (topic("t", 10_001, 1), E::POLICY_VIOLATION, "at most 10000"),
+        (topic("t", 10_001, 1), E::POLICY_VIOLATION, "the limit is 10000"),
         (with_config("t", "retention.msx", Some("1")), E::INVALID_CONFIG, "retention.msx: unknown"),
-        (with_config("t", "retention.ms", Some("x")), E::INVALID_CONFIG, "not a whole number"),
+        (with_config("t", "retention.ms", Some("x")), E::INVALID_CONFIG, "not an integer"),
         (with_config("t", "segment.bytes", Some("5")), E::INVALID_CONFIG, "below the minimum"),
         (with_config("t", "retention.ms", None), E::INVALID_CONFIG, "Null value"),
         (both, E::INVALID_REQUEST, "replication factor was not set to -1"),

@@ -107,7 +107,7 @@ impl ConsumerTurn<'_, '_> {
         let inconsistent = |message: &str| Refusal::new(ErrorCode::INCONSISTENT_GROUP_PROTOCOL, message);
         let request = &join.request;
         if self.cx.config.group_consumer_migration_policy == MigrationPolicy::Disabled {
-            return Err(inconsistent("Groups do not change their protocol here."));
+            return Err(inconsistent("Group protocol migration is disabled."));
         }
         let instance = request.group_instance_id.as_ref();
         let is_new = request.member_id.is_empty();
@@ -125,7 +125,7 @@ impl ConsumerTurn<'_, '_> {
         }
         // Every assignor is told the same topics.
         let said = request.protocols.first().and_then(|first| subscription::subscription(&first.metadata));
-        let said = said.ok_or_else(|| inconsistent("The subscription cannot be read."))?;
+        let said = said.ok_or_else(|| inconsistent("The subscription cannot be parsed."))?;
         let known = self.find_classic(&id, instance, is_new)?;
         let is_unknown = known.is_none();
         let before = known.unwrap_or_default().subscription;
@@ -157,9 +157,10 @@ impl ConsumerTurn<'_, '_> {
         match self.group.instances.get(instance).cloned() {
             Some(owner) if is_new => Ok(Some(self.replace_static(&owner, id))),
             Some(owner) if owner == *id => Ok(Some(self.group.members[id].clone())),
-            Some(_) => {
-                Err(Refusal::new(ErrorCode::FENCED_INSTANCE_ID, "Another process has the instance id."))
-            }
+            Some(_) => Err(Refusal::new(
+                ErrorCode::FENCED_INSTANCE_ID,
+                "The instance id is in use by another member.",
+            )),
             None if is_new => Ok(None),
             None => Err(self.unknown_member(id)),
         }
@@ -380,7 +381,7 @@ impl GroupShard {
             turn.arm_session(member);
         }
         if !members.is_empty() {
-            turn.rebalance("the last member of the consumer protocol is gone".into());
+            turn.rebalance("the last member that used the consumer protocol left".into());
         }
         group.check();
         soft.groups.insert(id.clone(), group);

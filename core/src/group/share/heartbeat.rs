@@ -390,7 +390,7 @@ impl<'a, 'c> ShareTurn<'a, 'c> {
             group: self.id.clone(),
             generation: epoch,
             members: u32::try_from(self.group.members.len()).unwrap_or(u32::MAX),
-            reason: "members, subscriptions or topics have changed".into(),
+            reason: "members, subscriptions or topics changed".into(),
         });
     }
 

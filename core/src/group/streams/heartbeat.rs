@@ -93,7 +93,7 @@ impl Heartbeat {
             return invalid("RackId can't be empty.");
         }
         if request.member_epoch < LEAVES {
-            return invalid("MemberEpoch must be -1, 0, or that of the member.");
+            return invalid("MemberEpoch must be -1, 0, or the member's current epoch.");
         }
         if joins && request.rebalance_timeout_ms == -1 {
             return invalid("RebalanceTimeoutMs must be provided in first request.");

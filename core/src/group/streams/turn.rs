@@ -155,7 +155,7 @@ impl<'a, 'c> StreamsTurn<'a, 'c> {
             group: self.id.clone(),
             generation: epoch,
             members: u32::try_from(self.group.members.len()).unwrap_or(u32::MAX),
-            reason: "members, topics or the topology have changed".into(),
+            reason: "members, topics or the topology changed".into(),
         });
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! One access rule, and what selects some of them.
 
+use alloc::string::String;
 use core::fmt;
 
 use klamm_wire::Str;
@@ -46,19 +47,30 @@ impl Acl {
 impl fmt::Display for Acl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { resource_type, pattern, name, principal, host, operation, permission } = self;
-        let verb = match permission {
-            Permission::Allow => "may",
-            Permission::Deny => "may not",
-        };
-        write!(f, "{principal} {verb} {operation} {resource_type}:{name}")?;
+        let (permission, operation) =
+            (permission.name().to_ascii_uppercase(), upper_snake_case(operation.name()));
+        let kind = upper_snake_case(resource_type.name()).to_ascii_lowercase().replace('_', " ");
+        write!(f, "{permission} {principal} {operation} on {kind} {name}")?;
         if *pattern == PatternType::Prefixed {
-            f.write_str(" and whatever begins so")?;
+            f.write_str(" (prefix)")?;
         }
         if &**host != "*" {
-            write!(f, " from {host}")?;
+            write!(f, " from host {host}")?;
         }
         Ok(())
     }
+}
+
+/// `DescribeConfigs` as Kafka's tools print it: `DESCRIBE_CONFIGS`.
+fn upper_snake_case(name: &str) -> String {
+    let mut text = String::new();
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() && !text.is_empty() {
+            text.push('_');
+        }
+        text.push(letter.to_ascii_uppercase());
+    }
+    text
 }
 
 /// Which names a [`Filter`] selects.
@@ -193,13 +205,13 @@ mod tests {
 
     #[test]
     fn a_rule_is_a_sentence() {
-        assert_eq!(acl(PatternType::Literal, "orders").to_string(), "User:alice may Read Topic:orders");
+        assert_eq!(acl(PatternType::Literal, "orders").to_string(), "ALLOW User:alice READ on topic orders");
         let prefixed = Acl {
             permission: Permission::Deny,
             host: "10.0.0.5".into(),
             ..acl(PatternType::Prefixed, "ord")
         };
-        let sentence = "User:alice may not Read Topic:ord and whatever begins so from 10.0.0.5";
+        let sentence = "DENY User:alice READ on topic ord (prefix) from host 10.0.0.5";
         assert_eq!(prefixed.to_string(), sentence);
     }
 }

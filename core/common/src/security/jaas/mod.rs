@@ -102,13 +102,14 @@ impl ControlFlag {
 ///
 /// Kafka: `JaasConfig`.
 pub fn parse(text: &str) -> Result<LoginModule, &'static str> {
-    const OPTION: &str = "an option does not read NAME=\"VALUE\"; check the quotation marks";
+    const OPTION: &str = "an option is not of the form NAME=\"VALUE\"; check the quotation marks";
     let text_of = |token| match token {
         Token::Text(text) | Token::SingleQuoted(text) => Some(text),
         Token::Sign(_) | Token::End => None,
     };
     let mut tokens = Tokenizer::new(text, false);
-    let class = text_of(tokens.next()).filter(|class| !class.is_empty()).ok_or("it names no login module")?;
+    let class =
+        text_of(tokens.next()).filter(|class| !class.is_empty()).ok_or("the login module is missing")?;
     let flag = text_of(tokens.next()).and_then(|flag| ControlFlag::parse(&flag));
     flag.ok_or("`required` is missing after the login module")?;
     let mut options = BTreeMap::new();
@@ -161,7 +162,7 @@ mod tests {
     #[test]
     fn what_is_wrong_is_told_without_values() {
         for (text, word) in [
-            ("", "no login module"),
+            ("", "login module is missing"),
             ("A", "required"),
             ("A password=\"x\";", "required"),
             ("A required password=\"secret\"", "semicolon"),

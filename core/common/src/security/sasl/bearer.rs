@@ -17,7 +17,7 @@ pub(super) fn message(token: &Secret) -> Secret {
 
 /// The token in what a client has sent, and whose rights it asks for if it says so.
 pub(super) fn read(message: &[u8]) -> Result<(&str, Option<&str>), &'static str> {
-    const MALFORMED: &str = "the message of OAUTHBEARER does not read n,,^Aauth=Bearer TOKEN^A^A";
+    const MALFORMED: &str = "the OAUTHBEARER message is not of the form n,,^Aauth=Bearer TOKEN^A^A";
     let text = core::str::from_utf8(message).map_err(|_| MALFORMED)?;
     let (head, rest) = text.split_once(SEPARATOR).ok_or(MALFORMED)?;
     let asked = head.strip_prefix("n,").and_then(|head| head.strip_suffix(',')).ok_or(MALFORMED)?;

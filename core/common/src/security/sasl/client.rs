@@ -74,14 +74,20 @@ impl fmt::Display for LoginError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Mechanism(offered) => {
-                write!(f, "the mechanism is not enabled there, but {}", offered.join(", "))
+                write!(
+                    f,
+                    "the SASL mechanism is not enabled on the broker; set sasl.mechanism to one \
+                     of: {}",
+                    offered.join(", ")
+                )
             }
-            Self::Refused(message) if message.is_empty() => f.write_str("the login was refused"),
+            Self::Refused(message) if message.is_empty() => f.write_str("authentication failed"),
             Self::Refused(message) => f.write_str(message),
-            Self::NoSasl => {
-                f.write_str("this listener speaks no SASL: use another port, or another security.protocol")
-            }
-            Self::Server(reason) => write!(f, "the server cannot be trusted: {reason}"),
+            Self::NoSasl => f.write_str(
+                "this listener does not use SASL: use another port or another \
+                     security.protocol",
+            ),
+            Self::Server(reason) => write!(f, "the server failed SASL authentication: {reason}"),
         }
     }
 }
@@ -97,14 +103,14 @@ impl LoginError {
                 ErrorCode::NONE => Ok(()),
                 ErrorCode::UNSUPPORTED_SASL_MECHANISM => Err(Self::Mechanism(response.mechanisms.clone())),
                 ErrorCode::ILLEGAL_SASL_STATE => Err(Self::NoSasl),
-                code => Err(Self::Refused(format!("{code:?}").into())),
+                code => Err(Self::Refused(format!("{code}").into())),
             },
             Response::SaslAuthenticate(response) if response.error_code != ErrorCode::NONE => {
-                let code = || String::from("the login was refused").into();
+                let code = || String::from("authentication failed").into();
                 Err(Self::Refused(response.error_message.clone().unwrap_or_else(code)))
             }
             Response::SaslAuthenticate(_) => Ok(()),
-            _ => Err(Self::Server("it answers something else")),
+            _ => Err(Self::Server("it sent an unexpected response")),
         }
     }
 }

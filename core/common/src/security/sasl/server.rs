@@ -177,7 +177,11 @@ impl Exchange {
                         "Authentication failed: Client requested an authorization id ({asked}) that is different from the token's principal name ({})",
                         claims.name
                     );
-                    return Err(Refusal::told(told, "somebody else's rights were asked for").of(&claims.name));
+                    return Err(Refusal::told(
+                        told,
+                        "the authorization id differs from the token's principal",
+                    )
+                    .of(&claims.name));
                 }
                 Ok(Step::Claimed(claims))
             }

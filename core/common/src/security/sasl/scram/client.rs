@@ -42,9 +42,9 @@ impl Client {
                 let challenge = ServerFirst::parse(token)
                     .filter(|challenge| challenge.nonce.starts_with(&*first.nonce))
                     .filter(|challenge| challenge.nonce.len() > first.nonce.len())
-                    .ok_or(LoginError::Server("its first message is none of SCRAM"))?;
+                    .ok_or(LoginError::Server("its first SCRAM message is malformed"))?;
                 if !(*ITERATIONS.start()..=ITERATIONS_MAX).contains(&challenge.iterations) {
-                    return Err(LoginError::Server("it wants passwords hashed too few times, or too many"));
+                    return Err(LoginError::Server("its SCRAM iteration count is out of range"));
                 }
                 let ServerFirst { nonce, salt, iterations } = &challenge;
                 let salted = salted.of(scram, password, salt, *iterations);
@@ -60,7 +60,7 @@ impl Client {
             Self::Awaits(signature) => match parse_server_final(token) {
                 Ok(theirs) if super::super::is_same(&theirs, signature) => Ok(None),
                 Err(Some(message)) => Err(LoginError::Refused(message)),
-                Ok(_) | Err(None) => Err(LoginError::Server("it does not prove that it knows the user")),
+                Ok(_) | Err(None) => Err(LoginError::Server("its SCRAM server signature is invalid")),
             },
         }
     }

@@ -60,13 +60,13 @@ impl ClientFirst {
     }
 
     pub(super) fn parse(message: &[u8]) -> Result<Self, Malformed> {
-        const WRONG: Malformed = "the first message is none of SCRAM";
+        const WRONG: Malformed = "the first SCRAM message is malformed";
         let text = core::str::from_utf8(message).map_err(|_| WRONG)?;
         let (binding, rest) = text.split_once(',').ok_or(WRONG)?;
         let (asked, bare) = rest.split_once(',').ok_or(WRONG)?;
         // `y`: the client could, and has seen that the server does not.
         if !matches!(binding, "n" | "y") {
-            return Err("the client wants to bind the channel, which is not there");
+            return Err("the client requires channel binding, which is not supported");
         }
         let asked = match asked {
             "" => None,
@@ -82,7 +82,7 @@ impl ClientFirst {
         };
         let by_token = parts.any(says_token);
         if name.is_empty() {
-            return Err("no name was given");
+            return Err("the username is empty");
         }
         let header = text[..text.len() - bare.len()].into();
         Ok(Self { header, asked, bare: bare.into(), name, nonce, by_token })

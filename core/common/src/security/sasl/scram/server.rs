@@ -40,7 +40,7 @@ impl Server {
                 let first = ClientFirst::parse(token).map_err(Refusal::new)?;
                 self.begin(scram, first, nonce, users)
             }
-            Self::Salts(_) => Err(Refusal::new("the client does not wait for an answer")),
+            Self::Salts(_) => Err(Refusal::new("the client sent a SCRAM message out of order")),
             Self::Proves(begun) => {
                 let (first, challenge, credential) = &**begun;
                 let named = |reason| Refusal::new(reason).of(&first.name);
@@ -51,7 +51,7 @@ impl Server {
                     return Ok(Step::Done { answer, name: owner, token: Some(token) });
                 }
                 if users.credential(scram, &first.name).as_ref() != Some(credential) {
-                    return Err(named("the user was changed meanwhile"));
+                    return Err(named("the user's credentials changed during authentication"));
                 }
                 Ok(Step::Done { answer, name: first.name.clone(), token: None })
             }
@@ -74,10 +74,10 @@ impl Server {
             *self = Self::Salts(Box::new((first, nonce)));
             return Ok(Step::Salt(Salting { scram, password, salt }));
         }
-        let credential = users.credential(scram, &first.name).ok_or(named("there is no such user"))?;
+        let credential = users.credential(scram, &first.name).ok_or(named("unknown user"))?;
         check_asked(&first)?;
         if credential.iterations < *ITERATIONS.start() {
-            return Err(named("the password was hashed too few times"));
+            return Err(named("the credential's SCRAM iteration count is too low"));
         }
         Ok(Step::Challenge(self.challenge(first, &nonce, credential)))
     }
@@ -108,7 +108,7 @@ fn check_asked(first: &ClientFirst) -> Result<(), Refusal> {
         return Ok(());
     }
     let told = "Authentication failed: Client requested an authorization id that is different from username";
-    Err(Refusal::told(told.into(), "somebody else's rights were asked for").of(&first.name))
+    Err(Refusal::told(told.into(), "the authorization id differs from the username").of(&first.name))
 }
 
 /// The server's proof in return for the client's.
@@ -119,14 +119,13 @@ fn prove(
     challenge: &ServerFirst,
     credential: &Credential,
 ) -> Result<Secret, &'static str> {
-    let last = ClientFinal::parse(token).ok_or("the last message is none of SCRAM")?;
+    let last = ClientFinal::parse(token).ok_or("the final SCRAM message is malformed")?;
     if last.nonce != challenge.nonce && last.nonce.ends_with(&*challenge.nonce) {
-        return Err(
-            "its library repeats its nonce: librdkafka does so before 2.6.1, and Kafka 4 refuses it, too",
-        );
+        return Err("the client repeats its nonce, as librdkafka does before 2.6.1; Kafka 4 also rejects \
+             this: upgrade the client");
     }
     if last.nonce != challenge.nonce || last.header != first.header.as_bytes() {
-        return Err("the last message does not belong to the first one");
+        return Err("the final SCRAM message does not match the first one");
     }
     let signed = format!("{},{},{}", first.bare, challenge.text(), last.without_proof);
     let signature = scram.sign(&credential.stored_key, signed.as_bytes());

@@ -76,7 +76,7 @@ fn who_does_not_know_the_password_stays_out() {
         for (password, others, reason) in [
             ("secret", None, None),
             ("Secret", None, Some("wrong password")),
-            ("secret", Some("other"), Some("the user was changed meanwhile")),
+            ("secret", Some("other"), Some("the user's credentials changed during authentication")),
         ] {
             let (mut client, first) = Client::new("a,b", false, &"abc".into());
             let mut server = Server::Begins("def".into());
@@ -111,7 +111,7 @@ fn a_client_does_not_trust_any_server() {
         assert_eq!(outcome.is_ok(), is_legal, "{challenge}");
         if is_legal {
             let lie = client.take(Scram::Sha256, &password, &mut salted, b"v=AAAA");
-            assert_eq!(lie, Err(LoginError::Server("it does not prove that it knows the user")));
+            assert_eq!(lie, Err(LoginError::Server("its SCRAM server signature is invalid")));
         }
     }
 }
