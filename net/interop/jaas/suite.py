@@ -28,7 +28,7 @@ STRICTER = {
     "unknown module that Java skips": "cannot load the Java class",
     "OAuthBearerLoginModule that Java skips": "serves no other module",
     "text with the module of another mechanism": "PLAIN needs org.apache",
-    "number or sign as a name": "expected the name of a section|does not read NAME",
+    "number or sign as a name": "expected the name of a section|is not of the form NAME",
     "placeholder of a configuration provider": "whose provider",
 }
 

@@ -92,6 +92,6 @@ mod tests {
         {
             assert!(sections(damaged).is_err(), "{damaged}");
         }
-        assert_eq!(sections("-----BEGIN \x1b[2J-----\n?"), Err("a section in it has no END".into()));
+        assert_eq!(sections("-----BEGIN \x1b[2J-----\n?"), Err("a section in it has no END line".into()));
     }
 }

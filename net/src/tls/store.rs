@@ -136,7 +136,7 @@ fn open(store: &Store) -> Result<Content, ConfigError> {
     let entries = if is_jks { jks::read(&bytes, password) } else { pfx::read(&bytes, password) };
     entries.map(Content::Entries).map_err(|error| match error {
         DecryptError::Password if password.is_some() => {
-            wrong(&keys.password, format!("is not the correct password for {name}"))
+            wrong(&keys.password, format!("does not open {name}"))
         }
         DecryptError::Password => wrong(&keys.password, format!("is missing, and is needed for {name}")),
         DecryptError::Damaged if is_jks => unusable(store, "is damaged"),
@@ -185,7 +185,7 @@ fn decrypted(store: &Store, key: Vec<u8>, password: Option<&SecretText>) -> Resu
     let (setting, name) = (&store.keys.key_password, name(store));
     pbe::decrypt_key(&key, password.map_or("", SecretText::reveal)).map_err(|error| match error {
         DecryptError::Password if store.key_password.is_some() => {
-            wrong(setting, format!("is not the correct password for the key in {name}"))
+            wrong(setting, format!("does not open the key in {name}"))
         }
         DecryptError::Password => {
             wrong(setting, format!("is missing, and the key in {name} has a password of its own"))
