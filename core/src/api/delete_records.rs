@@ -73,7 +73,7 @@ fn delete(
     let mut cx = node.env.cx(now, fx);
     let partition = node.partitions.get_mut(&id).ok_or_else(|| node.offline.error_of(id))?;
     partition.check_leader(-1)?;
-    let policy = partition.config.cleanup_policy;
+    let policy = partition.config().cleanup_policy;
     if policy.compact && !policy.delete {
         return Err(ErrorCode::POLICY_VIOLATION);
     }

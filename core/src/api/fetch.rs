@@ -286,7 +286,7 @@ fn is_too_fast(cx: &Cx<'_>, throttles: &mut Throttles, partition: &Partition, re
 }
 
 fn is_throttled(config: &Config, partition: &Partition) -> bool {
-    partition.config.leader_throttled.contains(partition.id.partition, config.node_id)
+    partition.config().leader_throttled.contains(partition.id.partition, config.node_id)
 }
 
 /// Counts what throttled replicas are sent, those in sync included.

@@ -22,11 +22,14 @@ impl Node {
             return;
         }
         let mut cx = self.env.cx(now, fx);
-        let is_left_alone = |id| id == METADATA_PARTITION || self.moves.is_moving(id);
+        // A partition that is still being opened may not have its topic's current settings.
+        let is_left_alone =
+            |id| id == METADATA_PARTITION || self.moves.is_moving(id) || self.opening.contains(&id);
         let candidates = self.partitions.iter().filter(|(id, _)| !is_left_alone(**id));
         let dirty = candidates.filter_map(|(id, partition)| {
             let dirt = partition.log.dirt(&cx, partition.last_stable_offset())?;
-            let is_due = dirt.is_due || dirt.ratio_ppm > i64::from(partition.config.min_cleanable_dirty_ppm);
+            let is_due =
+                dirt.is_due || dirt.ratio_ppm > i64::from(partition.config().min_cleanable_dirty_ppm);
             is_due.then_some((dirt.ratio_ppm, Reverse(*id)))
         });
         if let Some((_, Reverse(id))) = dirty.max() {

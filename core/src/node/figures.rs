@@ -96,7 +96,7 @@ impl Node {
         // A replica that comes back from a move takes up what has changed meanwhile once the controller knows where it lies.
         let is_led = partition.leader().is_some() && state.leader == Some(self.env.config.node_id)
             || partition.traffic.produces > 0 && self.env.config.has_flaw(Flaw::GaugeOutlivesLeadership);
-        let min = usize::try_from(partition.config.min_insync_replicas).unwrap_or(0);
+        let min = usize::try_from(partition.config().min_insync_replicas).unwrap_or(0);
         if !is_led {
             return None;
         }

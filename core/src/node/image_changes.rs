@@ -6,14 +6,14 @@ use alloc::vec::Vec;
 use klamm_wire::metadata_records::MetadataRecord;
 use klamm_wire::{Str, Uuid};
 
-use crate::config::changed_stores;
+use crate::config::{TopicConfig, changed_stores};
 use crate::edge::{Effect, Effects};
 use crate::event::Event;
 use crate::flaw::Flaw;
 use crate::group::{Command, DeletedTopic};
 use crate::image::{BROKER_RESOURCE, MetadataImage, PartitionState, Resource, TOPIC_RESOURCE, Topic};
 use crate::node::{Env, Node, Phase, Sender, Task};
-use crate::replica::Partition;
+use crate::replica::{Partition, RoleChange};
 use crate::sorted::SortedSet;
 use crate::time::Now;
 use crate::types::{METADATA_PARTITION, TopicIdPartition, TopicPartition};
@@ -133,13 +133,9 @@ impl Node {
             if before.topic_by_id(topic.id).is_none() {
                 self.observe_creation(fx, topic.id);
             }
-            // Who is in sync and how many have to be belong together: a leader that knew one of them alone could commit what
-            // its successor lacks.
-            self.take_config(&topic.name);
             for index in topic.partitions.keys() {
                 self.apply_partition_change(now, fx, topic.partition(*index));
             }
-            self.on_reconfigured(now, fx, &topic.name);
         }
         self.groups.on_topics_changed();
         self.wake_all_deletions(now, fx);
@@ -168,29 +164,37 @@ impl Node {
         }
     }
 
-    /// Leads or follows the partition as the image says, once its log is open.
+    /// Applies the partition's state and its topic's settings from the image, once its log is open.
     pub(crate) fn apply_partition_state(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        let Some(topic) = self.env.image.topic_by_id(id.topic_id) else { return };
+        let config = self.env.image.topic_config(&self.env.config, &topic.name);
+        self.apply_metadata(now, fx, id, &config);
+    }
+
+    /// As [`Node::apply_partition_state`], with the settings already computed from the current image.
+    fn apply_metadata(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition, config: &TopicConfig) {
         let image = alloc::sync::Arc::clone(&self.env.image);
-        let Some(state) = image.partition(id) else { return };
         let node_id = self.env.config.node_id;
+        let Some(state) = image.partition(id).filter(|state| state.replicas.contains(&node_id)) else {
+            return;
+        };
         let is_used = !self.opening.contains(&id);
         let partition = self.partitions.get_mut(&id).filter(|partition| is_used && partition.log.is_open());
         let Some(partition) = partition else { return };
-        if state.partition_epoch < partition.partition_epoch() || !state.replicas.contains(&node_id) {
-            return;
-        }
+        let (led_before, is_reconfigured) = (partition.leadership().is_some(), partition.config() != config);
         self.agenda.look_at(id);
-        if state.leader == Some(node_id) {
-            self.lead(now, fx, id, state.clone());
-        } else {
-            self.stop_leading(now, fx, id, state);
+        match partition.apply_metadata(&mut self.env.cx(now, fx), state, config) {
+            RoleChange::Leads { is_new } => self.lead(now, fx, id, led_before, is_new),
+            RoleChange::Follows { is_new } => self.stop_leading(now, fx, id, state, led_before, is_new),
+            RoleChange::None => {}
+        }
+        if is_reconfigured {
+            self.fetch_on(now, fx, id);
         }
     }
 
-    fn lead(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition, state: PartitionState) {
-        let partition = self.partitions.get_mut(&id).expect("the partition is on this broker");
-        let led_before = partition.leadership().is_some();
-        let is_new = partition.become_leader(&mut self.env.cx(now, fx), state);
+    fn lead(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition, led_before: bool, is_new: bool) {
+        let partition = &self.partitions[&id];
         if partition.leader().is_some_and(|leader| leader.proposal().is_some()) {
             self.propose_isr(id);
         }
@@ -214,10 +218,15 @@ impl Node {
     }
 
     /// Follows somebody, or waits for a leader; who waited for this one is told to look elsewhere.
-    fn stop_leading(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition, state: &PartitionState) {
-        let partition = self.partitions.get_mut(&id).expect("the partition is on this broker");
-        let led_before = partition.leadership().is_some();
-        let is_new = partition.become_follower(&mut self.env.cx(now, fx), state);
+    fn stop_leading(
+        &mut self,
+        now: Now,
+        fx: &mut Effects,
+        id: TopicIdPartition,
+        state: &PartitionState,
+        led_before: bool,
+        is_new: bool,
+    ) {
         if led_before {
             let waiters =
                 self.partitions.get_mut(&id).expect("the partition is on this broker").take_all_waiters();
@@ -359,8 +368,12 @@ impl Node {
 
     /// Takes over settings of a topic that have changed, and does what follows from them.
     fn reconfigure(&mut self, now: Now, fx: &mut Effects, topic: &str) {
-        self.take_config(topic);
-        self.on_reconfigured(now, fx, topic);
+        let config = self.env.image.topic_config(&self.env.config, topic);
+        for id in self.partitions_here(topic) {
+            if self.partitions.get(&id).is_some_and(|partition| *partition.config() != config) {
+                self.apply_metadata(now, fx, id, &config);
+            }
+        }
     }
 
     /// Takes over what has been set for this broker, or for all of them, and is no default of topics.
@@ -379,28 +392,6 @@ impl Node {
     pub(crate) fn exchange_stores(&self, fx: &mut Effects, listener: Str) {
         let changes = changed_stores(self.env.image.overrides(&self.own_resource()), &listener);
         fx.push(Effect::ExchangeStores(listener, changes));
-    }
-
-    /// Takes over the settings of a topic.
-    fn take_config(&mut self, topic: &str) {
-        let config = self.env.image.topic_config(&self.env.config, topic);
-        for id in self.partitions_here(topic) {
-            let partition = self.partitions.get_mut(&id).expect("the partition is on this broker");
-            partition.config = config.clone();
-            partition.log.set_config(config.clone());
-        }
-    }
-
-    /// Other settings have been taken over: what counts as held, and as committed, may be another offset now.
-    fn on_reconfigured(&mut self, now: Now, fx: &mut Effects, topic: &str) {
-        for id in self.partitions_here(topic) {
-            let partition = self.partitions.get_mut(&id).expect("the partition is on this broker");
-            if partition.log.is_open() {
-                partition.on_config(&mut self.env.cx(now, fx));
-                self.agenda.look_at(id);
-                self.fetch_on(now, fx, id);
-            }
-        }
     }
 
     /// The partitions of a topic that this node has a replica of.

@@ -122,7 +122,7 @@ impl Node {
         let readiness = |id: TopicIdPartition, is_in_sync: bool| {
             let partition = partitions.get(&id);
             let throttled = |partition: &Partition| {
-                partition.config.follower_throttled.contains(id.partition, config.node_id)
+                partition.config().follower_throttled.contains(id.partition, config.node_id)
             };
             match partition.is_some_and(|it| !is_in_sync && too_fast && throttled(it)) {
                 true => Readiness::Throttled,
@@ -285,7 +285,7 @@ impl Node {
         partition.traffic.replicated_in += bytes as u64;
         let appended = partition.log.append_as_follower(cx, records, asked.current_leader_epoch);
         let is_in_sync = data.high_watermark <= partition.log.log_end_offset();
-        if partition.config.follower_throttled.contains(id.partition, cx.config.node_id) {
+        if partition.config().follower_throttled.contains(id.partition, cx.config.node_id) {
             self.throttles.follower.record(now.monotonic, bytes as u64);
         }
         self.fetchers

@@ -97,7 +97,7 @@ impl Node {
     fn write_first_dirty_offsets(&mut self, dir: DirIndex) -> Vec<DiskStep> {
         let directory = &self.directories[usize::from(dir)];
         let here = self.partitions.values().filter(|partition| partition.dir == dir);
-        let here = here.filter(|partition| partition.config.cleanup_policy.compact);
+        let here = here.filter(|partition| partition.config().cleanup_policy.compact);
         let entries = here.filter_map(|partition| {
             let known = partition.log.is_loaded() || partition.log.is_being_cut();
             let as_read = directory.first_dirty_offsets.get(&partition.name).copied();

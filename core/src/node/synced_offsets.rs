@@ -28,7 +28,7 @@ impl Node {
         let interval = self.env.config.synced_checkpoint_interval_ms;
         let partition = &self.partitions[&id];
         let directory = &mut self.directories[usize::from(partition.dir)];
-        let is_synced = partition.config.flush_policy == FlushPolicy::Synced;
+        let is_synced = partition.config().flush_policy == FlushPolicy::Synced;
         if interval <= 0 || !is_synced || self.phase >= Phase::Stopping || directory.synced.contains(&id) {
             return;
         }

@@ -7,6 +7,7 @@ mod follower;
 mod leader;
 #[cfg(test)]
 mod leader_tests;
+mod metadata;
 mod partition;
 mod preferred;
 #[cfg(test)]
@@ -23,6 +24,7 @@ pub(crate) use delayed::{
 pub(crate) use fetcher::{Fetcher, Position, Readiness};
 pub(crate) use follower::Marks;
 pub(crate) use leader::{Altered, FollowerFetch, is_current};
+pub(crate) use metadata::RoleChange;
 pub(crate) use partition::Partition;
 pub(crate) use preferred::Place;
 pub(crate) use sessions::{FetchSessions, SessionFetch, SessionKey, Woken};

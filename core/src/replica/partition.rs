@@ -54,7 +54,8 @@ pub(crate) struct Partition {
     pub(crate) id: TopicIdPartition,
     /// The log directory it lies in.
     pub(crate) dir: DirIndex,
-    pub(crate) config: TopicConfig,
+    /// Changes only together with the role, in [`Partition::apply_metadata`].
+    pub(super) config: TopicConfig,
     pub(crate) log: Log,
     /// The log was opened in another directory, and the controller does not know it yet.
     is_unplaced: bool,
@@ -299,7 +300,7 @@ impl Partition {
     /// Leads from now on, as the controller has recorded it, or takes over what has changed. The log is open.
     ///
     /// Returns whether an epoch of this node's leadership has begun.
-    pub(crate) fn become_leader(&mut self, cx: &mut Cx<'_>, state: PartitionState) -> bool {
+    pub(super) fn become_leader(&mut self, cx: &mut Cx<'_>, state: PartitionState) -> bool {
         assert!(self.log.is_open(), "{}: the log must be open to be led", self.name);
         let epoch = state.leader_epoch;
         assert!(epoch >= self.known_epoch(), "{}: the leader epoch must not go back", self.name);
@@ -336,7 +337,7 @@ impl Partition {
     }
 
     /// Follows from now on. Returns whether this is another leader or epoch than before.
-    pub(crate) fn become_follower(&mut self, cx: &mut Cx<'_>, state: &PartitionState) -> bool {
+    pub(super) fn become_follower(&mut self, cx: &mut Cx<'_>, state: &PartitionState) -> bool {
         let epoch = state.leader_epoch;
         assert!(epoch >= self.known_epoch(), "{}: the leader epoch must not go back", self.name);
         if let Role::Follower(follower) = &mut self.role
@@ -475,12 +476,6 @@ impl Partition {
             return false;
         };
         self.raise_high_watermark(cx, end)
-    }
-
-    /// The settings of the topic have changed: syncs what has to be synced now, and commits what may be.
-    pub(crate) fn on_config(&mut self, cx: &mut Cx<'_>) {
-        self.log.maybe_sync(cx);
-        self.maybe_advance_high_watermark(cx);
     }
 
     /// Raises the high watermark to what somebody else has decided: the quorum, or this follower's leader.

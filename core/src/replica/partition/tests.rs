@@ -12,6 +12,7 @@ use crate::edge::{ConnId, Effect};
 use crate::image::LeaderRecovery;
 use crate::job::{Job, JobDone};
 use crate::log::facts_of;
+use crate::replica::RoleChange;
 use crate::testing::Stage;
 
 /// Records at these offsets, as a leader of epoch 2 has placed them.
@@ -171,13 +172,13 @@ fn other_settings_count_at_once() {
     let mut stage = Stage::new(Config::default());
     let synced = TopicConfig { flush_policy: FlushPolicy::Synced, ..TopicConfig::default() };
     let mut partition = partition(&mut stage, synced.clone());
-    partition.become_leader(&mut stage.cx(), PartitionState { replicas: vec![1], isr: vec![1], ..state() });
-    partition.log.set_config(TopicConfig { flush_policy: FlushPolicy::Written, ..synced.clone() });
+    let alone = PartitionState { replicas: vec![1], isr: vec![1], ..state() };
+    let written = TopicConfig { flush_policy: FlushPolicy::Written, ..synced.clone() };
+    partition.apply_metadata(&mut stage.cx(), &alone, &written);
     append(&mut stage, &mut partition, 3);
     settle(&mut stage, &mut partition);
     assert_eq!((partition.high_watermark(), partition.log.recovery_point()), (3, 0));
-    partition.log.set_config(synced);
-    partition.on_config(&mut stage.cx());
+    partition.apply_metadata(&mut stage.cx(), &alone, &synced);
     settle(&mut stage, &mut partition);
     assert_eq!(partition.log.recovery_point(), 3);
 }
@@ -343,4 +344,27 @@ fn a_compaction_goes_from_the_disk_to_a_job_and_back() {
         }
     }
     assert_eq!(jobs, 2);
+}
+
+/// Goal: a deposed leader that learns a lower `min.insync.replicas` learns the election with it, and commits nothing.
+#[test]
+fn state_and_settings_are_applied_together() {
+    let mut stage = Stage::new(Config::default());
+    let strict = TopicConfig { min_insync_replicas: 2, ..TopicConfig::default() };
+    let lenient = TopicConfig { min_insync_replicas: 1, ..TopicConfig::default() };
+    let mut partition = partition(&mut stage, strict.clone());
+    let led = partition.apply_metadata(&mut stage.cx(), &two(&[1], 2, 5), &strict);
+    assert_eq!(led, RoleChange::Leads { is_new: true });
+    append(&mut stage, &mut partition, 3);
+    settle(&mut stage, &mut partition);
+    assert_eq!(partition.high_watermark(), 0);
+
+    let mut deposed = partition.clone();
+    let successor = PartitionState { leader: Some(2), ..two(&[2], 3, 6) };
+    let followed = deposed.apply_metadata(&mut stage.cx(), &successor, &lenient);
+    assert_eq!((followed, deposed.high_watermark()), (RoleChange::Follows { is_new: true }, 0));
+
+    // A state that is older than the one from AlterPartition is skipped, but its settings apply.
+    let kept = partition.apply_metadata(&mut stage.cx(), &two(&[1, 2], 2, 4), &lenient);
+    assert_eq!((kept, partition.config(), partition.high_watermark()), (RoleChange::None, &lenient, 3));
 }
