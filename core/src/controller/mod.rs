@@ -17,6 +17,7 @@ mod election;
 mod elr;
 mod features;
 mod heartbeats;
+mod invariants;
 mod names;
 mod partition_change;
 mod partitions;
@@ -277,7 +278,12 @@ impl ReplicatedState for Controller {
         ticket: Option<Ticket>,
         command: Command,
     ) -> Result<Decision<MetadataRecord, ControllerAnswer>, ErrorCode> {
+        // The records of the first activation come from a file.
+        let is_own = !matches!(command, Command::Activate(_));
         let (records, answer) = self.outcome(soft, cx, command).map_err(|refusal| refusal.code)?;
+        if is_own {
+            invariants::check_records(&self.image, &records);
+        }
         if !records.is_empty() {
             soft.last_write = cx.now.monotonic;
         }

@@ -216,6 +216,19 @@ impl<'a> PartitionChange<'a> {
             "applying the PartitionChangeRecord must give the state that was decided"
         );
         after.check();
+        super::invariants::check_transition(self.before, &after, self.unclean.is_some());
+        assert!(
+            after.elr.is_empty() || !self.has_min_isr(),
+            "the ELR must be empty while the ISR has its minimum size"
+        );
+        if let Some(lost) = self.lost {
+            assert!(after.leader != Some(lost), "a replica that lost records must not lead");
+            assert!(!after.elr.contains(&lost), "a replica that lost records must not be eligible");
+        }
+        assert!(
+            self.unclean != Some(Unclean::Anybody) || self.election == Election::Unclean,
+            "an unclean election must have been allowed"
+        );
         Some(Decided { after, record, unclean: self.unclean })
     }
 

@@ -121,6 +121,7 @@ impl Log {
             header.base_offset >= self.log_end_offset,
             "a batch must begin at the log end offset or above"
         );
+        assert_eq!(prefix.len() + rest.len(), header.size(), "a batch must be as large as its header says");
         if self.must_roll(cx, header) {
             // Segments adjoin, though what is in them may not: recovery knows by that that none is missing between two.
             let end = self.log_end_offset;
@@ -201,6 +202,7 @@ impl Log {
         let newest = self.active_segment().newest();
         let closed = self.active_segment().base;
         assert!(base > closed, "an empty segment must not be rolled");
+        assert!(base >= self.log_end_offset, "a new segment must not overlap the records before it");
         let mut index = core::mem::take(&mut self.active.index);
         index.cover_time(newest);
         let (offsets, times) = index.into_files();

@@ -62,8 +62,12 @@ impl Log {
         }
         if self.config.cleanup_policy.delete {
             let by_time = self.end_of_outdated(now_ms, high_watermark);
+            let limit = self.recovery_point().max(self.log_start_offset);
+            assert!(by_time <= limit, "retention must not delete records that are not synced");
             self.raise_log_start(cx, by_time, LogStartCause::RetentionTime);
             let by_size = self.end_of_surplus(high_watermark);
+            let limit = high_watermark.max(self.log_start_offset);
+            assert!(by_size <= limit, "retention must not pass the high watermark");
             self.raise_log_start(cx, by_size, LogStartCause::RetentionSize);
         }
         self.remove_old_segments(cx);
@@ -140,6 +144,8 @@ impl Log {
 
     fn remove_first_segment(&mut self, steps: &mut Vec<DiskStep>, paths: &mut Vec<Path>) {
         let segment = self.segments.pop_front().expect("checked");
+        let next = self.segments.front().expect("the active segment must not be deleted");
+        assert!(next.base <= self.log_start_offset, "a deleted segment must lie below the log start offset");
         self.size_bytes -= segment.size;
         let directory = self.files.directory();
         for suffix in segment.suffixes() {

@@ -106,6 +106,10 @@ impl Log {
         // While everything goes, a crash may leave less than was synced; and the batch that holds `end` goes whole, back
         // to the start of its segment at most.
         self.durability.lower(if resets { 0 } else { self.segment_start(end) });
+        assert!(
+            self.durability.synced_end() <= end.max(0),
+            "records that are truncated must not count as synced"
+        );
         self.tail = Default::default();
         self.reader = Default::default();
         self.cancel_compaction();
@@ -169,6 +173,7 @@ impl Log {
 
     /// Takes every segment off the disk, newest first: a crash in between leaves an older log, not one with a gap.
     fn empty(&mut self, cx: &mut Cx<'_>, start: Offset, first: Option<Fetched>) {
+        assert!(self.durability.is_quiet(), "a log must not be emptied while writes are in progress");
         let mut steps = Vec::new();
         for segment in core::mem::take(&mut self.segments).iter().rev() {
             for suffix in Suffix::ALL {
@@ -201,6 +206,7 @@ impl Log {
             panic!("the disk reported an emptied log that was not being emptied")
         };
         let first = first.take();
+        assert_eq!((self.segments.len(), self.size_bytes), (1, 0), "an emptied log has one empty segment");
         self.durability = Durability::at_rest(self.log_end_offset);
         let events = self.open_now(cx, LogEvent::Truncated);
         if first.is_none() {

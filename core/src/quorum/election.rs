@@ -236,6 +236,7 @@ impl Quorum {
 
     /// Stands in the next epoch, with its own vote first.
     pub(super) fn become_candidate(&mut self, turn: &mut QuorumTurn<'_, '_>) {
+        assert!(matches!(self.role, Role::Prospective(_)), "an election must follow a pre-vote");
         let ballot = Ballot::new(&self.voters.latest().voters, turn.cx.config.node_id);
         let role = Role::Candidate(Candidate { election_deadline: draw_election_deadline(turn), ballot });
         let epoch = self.next_epoch();
@@ -249,6 +250,11 @@ impl Quorum {
         let Role::Candidate(candidate) = &self.role else { unreachable!("the role must be Candidate") };
         if candidate.ballot.is_won() {
             let granted_by = candidate.ballot.granted().collect();
+            assert_eq!(
+                self.election.voted,
+                Some(self.me(turn.cx)),
+                "a new leader must have voted for itself"
+            );
             let leader = Leader::new(turn.cx, turn.log.log_end_offset, granted_by);
             let election = ElectionState { leader: Some(turn.cx.config.node_id), ..self.election };
             self.take_step(turn, Role::Leader(leader), election);

@@ -303,6 +303,8 @@ impl Quorum {
         if end >= turn.log.log_end_offset {
             return self.fetch_later(turn);
         }
+        assert!(matches!(self.role, Role::Follower(_)), "only a follower truncates the metadata log");
+        assert_eq!(self.busy, Busy::Free, "the metadata log takes one change at a time");
         self.busy = Busy::Log(LogChange::Cut(end));
         turn.tell(QuorumEvent::Truncate(end));
     }
@@ -324,6 +326,8 @@ impl Quorum {
             length += batch.len();
         }
         if length > 0 {
+            assert_eq!(self.busy, Busy::Free, "the metadata log takes one change at a time");
+            assert!(end > turn.log.log_end_offset, "fetched records must extend the metadata log");
             self.busy = Busy::Log(LogChange::End(end));
             turn.tell(QuorumEvent::Append(records.slice(..length)));
         } else if !records.is_empty() {

@@ -189,6 +189,8 @@ impl Quorum {
         turn: &QuorumTurn<'_, '_>,
         records: &[ControlRecord],
     ) -> bytes::Bytes {
+        assert!(matches!(self.role, Role::Leader(_)), "only the leader writes control records");
+        assert!(!records.is_empty(), "a control batch must have records");
         let base = turn.log.log_end_offset;
         let builder = BatchBuilder::default().base_offset(base).leader_epoch(self.election.epoch);
         let mut builder = builder.control();
@@ -298,6 +300,10 @@ impl Quorum {
             return;
         }
         let end = end.min(turn.log.log_end_offset);
+        assert!(
+            end <= own_end || ends.len() > 1 || !self.is_voter(turn.cx),
+            "a single voter commits only what it has synced"
+        );
         let was_active = leader.is_active();
         let Role::Leader(leader) = &mut self.role else { unreachable!("it has just been") };
         leader.high_watermark = Some(end);

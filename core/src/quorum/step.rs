@@ -33,6 +33,10 @@ impl Quorum {
         if after.epoch == before.epoch && before.voted.is_some() {
             assert_eq!(after.voted, before.voted, "a voter must not change its vote within an epoch");
         }
+        if let (true, Some(known), Some(leader)) = (after.epoch == before.epoch, before.leader, after.leader)
+        {
+            assert_eq!(leader, known, "an epoch must not have two leaders");
+        }
         self.leave(turn);
         self.role = role;
         if after == before {

@@ -144,6 +144,9 @@ impl Quorum {
 
     /// The candidate has as good a chance as this node, which waits for the outcome.
     fn give_vote(&mut self, turn: &mut QuorumTurn<'_, '_>, candidate: ReplicaKey) {
+        assert!(self.election.voted.is_none(), "a voter has one vote per epoch");
+        assert!(self.election.leader.is_none(), "a voter must not vote in an epoch whose leader it knows");
+        assert!(!self.abstains(), "a voter that lost records must not vote");
         let role = match &self.role {
             Role::Prospective(prospective) => Role::Prospective(prospective.clone()),
             _ => unattached_anew(turn),

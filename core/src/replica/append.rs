@@ -210,6 +210,15 @@ impl Partition {
         }
         let appended = self.log.append(cx, batch, &facts, epoch);
         assert!(appended.base_offset <= appended.last_offset, "a batch must cover at least one offset");
+        assert_eq!(
+            appended.last_offset + 1,
+            self.log.log_end_offset(),
+            "an append must end at the log end offset"
+        );
+        assert!(
+            appended.base_offset >= self.high_watermark(),
+            "an append must not replace committed records"
+        );
         self.traffic.bytes_in += bytes;
         self.traffic.records_in += u64::from(facts.record_count.unsigned_abs());
         self.maybe_advance_high_watermark(cx);

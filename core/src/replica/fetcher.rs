@@ -220,6 +220,7 @@ impl Fetcher {
             }
         }
         let topics = by_topic(sent.into_iter());
+        assert!(!self.session.is_empty(), "a fetch must ask for at least one partition");
         self.is_fetching = true;
         Some(FetchRequest {
             replica_state: ReplicaState { replica_id: config.node_id, replica_epoch: broker_epoch },

@@ -368,6 +368,7 @@ impl Leader {
             && progress.log_start_offset >= log_start_offset
             && self.is_eligible(cx, replica, progress);
         if joins {
+            assert!(self.state.replicas.contains(&replica), "only a replica can join the ISR");
             let members = self.state.isr.iter().copied().chain([replica]);
             let isr = members.map(|id| (id, self.broker_epoch(cx, id))).collect();
             self.propose(isr);

@@ -302,6 +302,7 @@ impl Partition {
     /// Returns whether an epoch of this node's leadership has begun.
     pub(super) fn become_leader(&mut self, cx: &mut Cx<'_>, state: PartitionState) -> bool {
         assert!(self.log.is_open(), "{}: the log must be open to be led", self.name);
+        assert!(!matches!(self.role, Role::Quorum(_)), "{}: only the quorum elects its leader", self.name);
         let epoch = state.leader_epoch;
         assert!(epoch >= self.known_epoch(), "{}: the leader epoch must not go back", self.name);
         if let Role::Leader(leader) = &mut self.role
@@ -483,6 +484,11 @@ impl Partition {
         if end <= self.high_watermark {
             return false;
         }
+        assert!(
+            !self.log.is_open() || end <= self.log.log_end_offset(),
+            "{}: the high watermark must not pass the log end offset",
+            self.name
+        );
         self.high_watermark = end;
         self.log.on_high_watermark(end);
         cx.observe(Event::HighWatermark { partition: self.name.clone(), offset: end });
@@ -510,6 +516,7 @@ impl Partition {
 
     /// Begins to empty the log: it is not read, written or fetched until [`Woken::truncated`].
     pub(crate) fn reset_to(&mut self, cx: &mut Cx<'_>, start: Offset) {
+        assert!(self.leader().is_none(), "{}: a leader must not empty its log", self.name);
         if let Role::Follower(follower) = &mut self.role {
             follower.truncating = true;
         }
@@ -525,6 +532,7 @@ impl Partition {
         epoch: LeaderEpoch,
         marks: Marks,
     ) {
+        assert!(self.leader().is_none(), "{}: a leader must not replace its log", self.name);
         if let Role::Follower(follower) = &mut self.role {
             follower.truncating = true;
             follower.marks = Some(marks);

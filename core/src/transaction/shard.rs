@@ -121,6 +121,25 @@ impl TransactionShard {
         }
     }
 
+    /// Asserts that a record of this coordinator continues the transaction's state. Loaded records are not checked: compaction
+    /// removes the states between them.
+    fn check_decided(&self, record: &Record) {
+        let known = self.transactions.get(&record.transactional_id);
+        let (Some(before), Some(after)) = (known, &record.value) else { return };
+        if after.producer_id == before.producer_id {
+            assert!(after.producer_epoch >= before.producer_epoch, "the producer epoch must not decrease");
+        } else {
+            assert!(after.state.is_idle(), "the producer id must not change within a transaction");
+        }
+        if before.state == State::Ongoing {
+            assert!(
+                after.holds(&before.partitions),
+                "a transaction must keep its partitions until it is complete"
+            );
+            assert_eq!(after.start_ms, before.start_ms, "a transaction must keep its start time");
+        }
+    }
+
     pub(super) fn arm_timeouts(&self, cx: &mut Cx<'_>) {
         let at = cx.now.monotonic.after_ms(cx.config.transaction_timeout_check_interval_ms.max(1));
         cx.timers.arm(Timer::TransactionTimeouts(self.shard), at);
@@ -156,7 +175,7 @@ impl ReplicatedState for TransactionShard {
         command: Command,
     ) -> Result<Decided, ErrorCode> {
         let asked = || ticket.expect("a command that is answered comes with a ticket");
-        Ok(match command {
+        let decided = match command {
             Command::Init(init) => self.init(soft, cx, asked(), &init),
             Command::Add(add) => self.add(cx, asked(), &add),
             Command::End(end) => self.end(soft, cx, asked(), &end),
@@ -165,7 +184,9 @@ impl ReplicatedState for TransactionShard {
             Command::List(list) => answer_only(asked(), TransactionAnswer::Listed(self.list(cx, &list))),
             Command::AbortTimedOut => self.abort_timed_out(soft, cx),
             Command::ForgetIds => self.forget_ids(soft, cx),
-        })
+        };
+        decided.records.iter().for_each(|record| self.check_decided(record));
+        Ok(decided)
     }
 
     fn apply(&mut self, _: Offset, record: &Record) {

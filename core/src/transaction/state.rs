@@ -153,6 +153,7 @@ impl Transaction {
             producer_id != self.producer_id || epoch >= self.producer_epoch,
             "the epoch of a producer must not go back"
         );
+        assert!(producer_id >= 0 && timeout_ms > 0, "a producer needs an id and a transaction timeout");
         let previous_producer_id =
             if producer_id == self.producer_id { self.previous_producer_id } else { self.producer_id };
         Self {
@@ -176,6 +177,11 @@ impl Transaction {
         for (topic, indexes) in partitions {
             next.partitions.entry(topic.clone()).or_default().extend(indexes);
         }
+        assert!(next.holds(partitions), "added partitions must be part of the transaction");
+        assert_eq!(
+            next.producer_epoch, self.producer_epoch,
+            "adding partitions must keep the producer epoch"
+        );
         next
     }
 
@@ -191,6 +197,14 @@ impl Transaction {
         now_ms: i64,
     ) -> Self {
         assert!(epoch >= self.producer_epoch, "the epoch of a producer must not go back");
+        assert!(
+            epoch <= self.producer_epoch.saturating_add(1),
+            "ending a transaction raises the epoch by one at most"
+        );
+        assert!(
+            next_producer_id < 0 || self.is_epoch_exhausted(),
+            "a producer gets a new id only when its epochs are exhausted"
+        );
         let state = if commit { State::PrepareCommit } else { State::PrepareAbort };
         let start_ms = if self.state == State::Ongoing { self.start_ms } else { now_ms };
         let next = self.become_state(state, now_ms);
@@ -201,6 +215,7 @@ impl Transaction {
     ///
     /// Kafka: `TransactionMetadata.prepareComplete`.
     pub(super) fn complete(&self, now_ms: i64) -> Self {
+        assert!(self.state.is_prepared(), "only a prepared transaction can be completed");
         let commits = self.state == State::PrepareCommit;
         let state = if commits { State::CompleteCommit } else { State::CompleteAbort };
         let mut next = self.become_state(state, now_ms);

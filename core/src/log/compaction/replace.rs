@@ -98,6 +98,12 @@ impl Log {
         let group = pass.group.clone();
         let (base, count) = (group.output.base, group.bases.len());
         let place = self.segments.partition_point(|segment| segment.base < base);
+        let replaced = self.segments.range(place..).take(count).map(|segment| segment.base);
+        assert!(
+            replaced.eq(group.bases.iter().copied()),
+            "compaction must replace the segments that it read"
+        );
+        assert!(place + count < self.segments.len(), "compaction must not replace the active segment");
         let before: u64 = self.segments.drain(place..place + count).map(|segment| segment.size).sum();
         let after = group.output.size;
         self.segments.insert(place, group.output);
