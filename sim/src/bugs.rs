@@ -6,20 +6,28 @@
 pub mod manifest;
 pub mod table;
 mod version_1;
+mod version_2;
+
+use std::sync::LazyLock;
 
 use klamm_core::flaw::Flaw;
 
 use crate::hash::{Digest, Hash128};
 use crate::scenario::Scenario;
 
-/// The version of the set.
-pub const VERSION: u32 = 1;
+/// The newest version of the set.
+pub const VERSION: u32 = 2;
 
-/// What random runs took when the version was made: the first columns of a table that [`table::Table::csv`] wrote.
-const MEASURED: &str = include_str!("bugs/version-1.csv");
+/// The bugs that each version added, and what random runs took to find them at that time: the first columns of
+/// [`table::Table::csv`].
+const ADDED: [(&[Bug], &str); VERSION as usize] = [
+    (version_1::BUGS, include_str!("bugs/version-1.csv")),
+    (version_2::BUGS, include_str!("bugs/version-2.csv")),
+];
 
-/// Bugs that can be injected and are in no released version yet. They will be part of the next one, under these numbers.
-const NEXT_VERSION: &[Bug] = &[Bug { number: 81, flaw: Flaw::ScrubSkipsCrc, sources: &[] }];
+const fn bug(number: u16, flaw: Flaw, sources: &'static [&'static str]) -> Bug {
+    Bug { number, flaw, sources }
+}
 
 /// A bug of the set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,9 +103,10 @@ impl Bug {
         format!("KB-{:03}", self.number)
     }
 
-    /// The version of the set that it belongs to: [`VERSION`], or the next one.
+    /// The version of the set that added it.
     pub fn version(&self) -> u32 {
-        VERSION + u32::from(NEXT_VERSION.contains(self))
+        let is_earlier = |bugs: &[Self]| bugs.last().is_some_and(|last| last.number < self.number);
+        (1..).zip(ADDED).find(|(_, (bugs, _))| !is_earlier(bugs)).map_or(VERSION, |(version, _)| version)
     }
 
     /// What random runs took when the version was made; `None` if nobody has measured it.
@@ -106,8 +115,9 @@ impl Bug {
     /// If the file that comes with the simulator is not what it should be; a test reads it.
     pub fn measured(&self) -> Option<Measured> {
         let id = self.id();
+        let lines = ADDED.iter().flat_map(|(_, measured)| measured.lines());
         let row: Vec<&str> =
-            MEASURED.lines().map(|line| line.split(',').collect()).find(|row: &Vec<&str>| row[0] == id)?;
+            lines.map(|line| line.split(',').collect()).find(|row: &Vec<&str>| row[0] == id)?;
         let number = |at: usize| row[at].parse().ok();
         let [searches, seeds_max, found] = [2, 3, 4].map(|at| number(at).expect("these columns are numbers"));
         let seeds = [5, 6, 7].map(number);
@@ -130,17 +140,21 @@ pub fn address(source: &str) -> Option<String> {
     source.starts_with("https://").then(|| source.to_owned())
 }
 
-/// The set, by number.
+/// The newest version of the set, by number.
 pub fn all() -> &'static [Bug] {
-    version_1::BUGS
+    static ALL: LazyLock<Vec<Bug>> =
+        LazyLock::new(|| ADDED.iter().flat_map(|(bugs, _)| *bugs).copied().collect());
+    &ALL
+}
+
+/// A version of the set, by number. It contains all earlier versions.
+pub fn of_version(version: u32) -> &'static [Bug] {
+    &all()[..all().partition_point(|bug| bug.version() <= version)]
 }
 
 /// The bug of that id, in letters of any size, or of that name.
 pub fn find(name: &str) -> Option<&'static Bug> {
-    all()
-        .iter()
-        .chain(NEXT_VERSION)
-        .find(|bug| bug.flaw.slug() == name || bug.id().eq_ignore_ascii_case(name))
+    all().iter().find(|bug| bug.flaw.slug() == name || bug.id().eq_ignore_ascii_case(name))
 }
 
 /// The bug that a flaw puts back.
@@ -148,15 +162,25 @@ pub fn find(name: &str) -> Option<&'static Bug> {
 /// # Panics
 /// If it has no number; a test looks.
 pub fn of(flaw: Flaw) -> &'static Bug {
-    all().iter().chain(NEXT_VERSION).find(|bug| bug.flaw == flaw).expect("every flaw has a number")
+    all().iter().find(|bug| bug.flaw == flaw).expect("every flaw has a number")
 }
 
-/// Tells sets apart: of the numbers and names in it.
+/// The digest of the newest version of the set.
 pub fn digest() -> Digest {
+    digest_of(VERSION)
+}
+
+/// The digest of the numbers and names in a version of the set.
+pub fn digest_of(version: u32) -> Digest {
     let mut hash = Hash128::default();
-    hash.feed(&VERSION);
-    all().iter().for_each(|bug| hash.feed(&(bug.number, bug.flaw.slug())));
+    hash.feed(&version);
+    of_version(version).iter().for_each(|bug| hash.feed(&(bug.number, bug.flaw.slug())));
     hash.digest()
+}
+
+/// The oldest version of the set that contains all these bugs.
+pub fn version_with<'a>(bugs: impl IntoIterator<Item = &'a Bug>) -> u32 {
+    bugs.into_iter().map(Bug::version).max().unwrap_or(1)
 }
 
 #[cfg(test)]
@@ -166,8 +190,8 @@ mod tests {
     /// Goal: a number stands for one bug, and every flaw has one.
     #[test]
     fn every_flaw_has_a_number_of_its_own() {
-        assert!((1..).zip(all().iter().chain(NEXT_VERSION)).all(|(number, bug)| bug.number == number));
-        assert_eq!(all().len() + NEXT_VERSION.len(), Flaw::ALL.len());
+        assert!((1..).zip(all()).all(|(number, bug)| bug.number == number));
+        assert_eq!(all().len(), Flaw::ALL.len());
         assert_eq!(["KB-080", "KB-081"].map(|id| find(id).map(Bug::version)), [Some(1), Some(2)]);
         assert!(Flaw::ALL.iter().all(|flaw| of(*flaw).flaw == *flaw));
         assert_eq!(find("kb-001"), find("ack-before-fsync"));
@@ -177,14 +201,15 @@ mod tests {
     /// Goal: what others have cited stays. A row that is new while the version is not released changes this line, and nothing else does.
     #[test]
     fn the_version_is_what_it_was() {
-        assert_eq!(digest().to_string(), "bcc8ad6bc4a7134f57500ad897c7cf45");
+        assert_eq!(of_version(1).len(), 80);
+        assert_eq!(digest_of(1).to_string(), "bcc8ad6bc4a7134f57500ad897c7cf45");
     }
 
     /// Goal: the file of measurements can be read, and names its bugs as the set does.
     #[test]
     fn what_was_measured_is_of_the_set() {
         let mut rows = 0;
-        for line in MEASURED.lines().skip(1) {
+        for line in ADDED.iter().flat_map(|(_, measured)| measured.lines().skip(1)) {
             let row: Vec<&str> = line.split(',').collect();
             assert_eq!(find(row[0]).map(|bug| bug.flaw.slug()), Some(row[1]), "{line}");
             let measured = find(row[0]).and_then(Bug::measured).expect("it was just read");

@@ -66,7 +66,7 @@ pub struct Search {
 /// A failing run that was made smaller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Smaller {
-    /// Events of the run that found the flaw.
+    /// Events of the run that found the flaw, without start-up.
     pub before: u64,
     /// Events of the smallest one that fails like it.
     pub events: u64,

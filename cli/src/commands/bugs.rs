@@ -14,21 +14,28 @@ use crate::context::Context;
 use crate::exit::Outcome;
 use crate::render::{print_json, print_line, print_table};
 
-/// Lists historic bugs of logs and brokers that can be put back, and shows how one of them is noticed
+/// Lists the bugs that can be injected into the simulator, and shows how each is detected
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct Bugs {
-    /// One of them, by its name or its number
+    /// A bug to describe, by name or id
     #[arg(value_name = "NAME|ID", value_parser = flaw)]
     name: Option<Flaw>,
+    /// The version of Klamm Bugs to list; each contains the earlier ones
+    #[arg(long, value_name = "VERSION", default_value_t = bugs::VERSION, value_parser = set_version(), conflicts_with = "name")]
+    set: u32,
     #[command(subcommand)]
     command: Option<BugsCommand>,
 }
 
 #[derive(Debug, Subcommand)]
 enum BugsCommand {
-    /// Measures what it takes to find each bug: a table with its baseline, and a file to measure the same again
+    /// Measures how many seeds it takes to find each bug, and writes a table and a manifest to reproduce it
     Table(table::TableCommand),
+}
+
+fn set_version() -> clap::builder::RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(1..=i64::from(bugs::VERSION))
 }
 
 /// A scenario in which a bug shows, and the checks that notice it there.
@@ -44,7 +51,8 @@ impl Bugs {
         }
         let scenarios = all();
         if context.is_json() {
-            let wanted = self.name.map_or(bugs::all(), |flaw| std::slice::from_ref(bugs::of(flaw)));
+            let wanted =
+                self.name.map_or(bugs::of_version(self.set), |flaw| std::slice::from_ref(bugs::of(flaw)));
             print_json(&wanted.iter().map(|bug| as_json(bug, &scenarios)).collect());
             return Ok(());
         }
@@ -56,7 +64,7 @@ impl Bugs {
                     [bug.flaw.slug(), &bug.id(), level, bug.flaw.mechanism()].map(str::to_owned).to_vec()
                 };
                 let headers = ["BUG", "ID", "HOW HARD", "WHAT GOES WRONG"];
-                print_table(context, &headers, bugs::all().iter().map(row).collect());
+                print_table(context, &headers, bugs::of_version(self.set).iter().map(row).collect());
             }
         }
         Ok(())
@@ -114,7 +122,7 @@ fn told(measured: &Measured) -> String {
     match seeds {
         [None, ..] => format!("{level}: {} did not find it in {seeds_max} seeds each", all(*searches)),
         [Some(least), median, most] => format!(
-            "{level}: found by {found} of {}, after {} seeds in the median ({least} to {}), as {}",
+            "{level}: found by {found} of {}, after a median of {} seeds ({least} to {}), detected by {}",
             all(*searches),
             word(*median),
             word(*most),
@@ -129,18 +137,18 @@ fn show(bug: &Bug, scenarios: &[Scenario]) {
     print_line(&format!("  {}", bug.flaw.mechanism()));
     if !bug.sources.is_empty() {
         print_line("");
-        print_line("Known from:");
+        print_line("Sources:");
         bug.sources.iter().for_each(|source| print_line(&format!("  {}", source_of(source))));
     }
     for Shown { scenario, checks } in shown(bug, scenarios) {
         print_line("");
-        print_line("A story that shows it:");
+        print_line("Scenario that reproduces it:");
         print_line(&format!("  klamm scenario run {scenario} --flaw {slug}"));
-        print_line("It is noticed as");
+        print_line("Detected by:");
         checks.iter().for_each(|check| print_line(&format!("  {:6}  {}", check.code(), check.meaning())));
     }
     print_line("");
-    print_line("Random worlds, until one fails and is made small:");
+    print_line("To find it with random seeds and shrink the failing run:");
     print_line(&format!("  klamm sim campaign --flaw {slug}"));
     if let Some(measured) = bug.measured() {
         print_line(&format!("  {}", told(&measured)));

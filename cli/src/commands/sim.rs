@@ -4,7 +4,7 @@ pub(super) mod exports;
 mod files;
 mod merge;
 pub(super) mod results;
-mod score;
+pub(super) mod score;
 mod search;
 mod shrink;
 pub(super) mod strikes;

@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use super::table::{Figures, Place, Table, TableOptions, Trial, Trials, seconds};
-use super::{address, all, digest, find};
+use super::{VERSION, address, digest_of, find, of_version, version_with};
 use crate::swarm::Size;
 
 /// The first field of the file.
@@ -44,11 +44,12 @@ impl Comparison {
 
 /// The file. `facts` are added as they are: who has measured, and where.
 pub fn write(options: &TableOptions, trials: &Trials, facts: Value) -> Value {
+    let set = version_with(&options.bugs);
     let mut file = json!({
         "format": FORMAT,
         "version": env!("CARGO_PKG_VERSION"),
-        "set": super::VERSION,
-        "set_hash": digest().to_string(),
+        "set": set,
+        "set_hash": digest_of(set).to_string(),
         "options": {
             "bugs": options.bugs.iter().map(super::Bug::id).collect::<Vec<_>>(),
             "starts": options.starts,
@@ -89,20 +90,20 @@ pub fn read(text: &str) -> Result<Manifest, String> {
     if file["format"] != FORMAT {
         return Err(format!("it does not begin with \"format\": {FORMAT:?}"));
     }
-    if file["set_hash"] != digest().to_string() {
-        return Err("its bugs are numbered otherwise than those of this version".to_owned());
+    if !(1..=VERSION).any(|version| file["set_hash"] == digest_of(version).to_string()) {
+        return Err("it uses a version of Klamm Bugs that this build does not have".to_owned());
     }
     let options = &file["options"];
     let number = |name: &str| {
         options[name]
             .as_u64()
             .filter(|number| *number > 0)
-            .ok_or_else(|| format!("options.{name} is no number above 0"))
+            .ok_or_else(|| format!("options.{name} must be a number above 0"))
     };
-    let bugs = options["bugs"].as_array().ok_or("options.bugs is no list")?;
+    let bugs = options["bugs"].as_array().ok_or("options.bugs must be a list")?;
     let bugs = bugs.iter().map(|id| {
         let bug = id.as_str().and_then(find).copied();
-        bug.ok_or_else(|| format!("there is no bug {id}"))
+        bug.ok_or_else(|| format!("unknown bug {id}"))
     });
     let size = options["machines"].as_str().and_then(Size::parse);
     Ok(Manifest {
@@ -110,12 +111,12 @@ pub fn read(text: &str) -> Result<Manifest, String> {
             bugs: bugs.collect::<Result<_, _>>()?,
             starts: number("starts")?,
             seeds: number("seeds")?,
-            first_seed: options["first_seed"].as_u64().ok_or("options.first_seed is no number")?,
-            size: size.ok_or("options.machines is no size of worlds")?,
-            baseline: options["baseline"].as_bool().ok_or("options.baseline is neither true nor false")?,
+            first_seed: options["first_seed"].as_u64().ok_or("options.first_seed must be a number")?,
+            size: size.ok_or("options.machines must be one, many, any, small or damaged")?,
+            baseline: options["baseline"].as_bool().ok_or("options.baseline must be true or false")?,
         },
         version: file["version"].as_str().unwrap_or("unknown").to_owned(),
-        trials: file["searches"].as_array().ok_or("searches is no list")?.clone(),
+        trials: file["searches"].as_array().ok_or("searches must be a list")?.clone(),
     })
 }
 
@@ -166,7 +167,8 @@ impl Table {
                 "scenario": row.shown.as_ref().map(|(name, check)| json!({ "name": name, "check": check })),
             })
         };
-        json!({ "set": super::VERSION, "of": all().len(), "bugs": self.rows.iter().map(row).collect::<Value>() })
+        let set = version_with(self.rows.iter().map(|row| &row.bug));
+        json!({ "set": set, "of": of_version(set).len(), "bugs": self.rows.iter().map(row).collect::<Value>() })
     }
 }
 
@@ -216,17 +218,29 @@ mod tests {
     }
 
     #[test]
+    fn a_manifest_names_the_oldest_set_with_its_bugs() {
+        for (id, set) in [("KB-080", 1), ("KB-081", 2)] {
+            let bugs = vec![*find(id).expect("a bug")];
+            let options =
+                TableOptions { bugs, starts: 1, seeds: 1, first_seed: 1, size: Size::Any, baseline: false };
+            let file = write(&options, &Trials::new(), json!({}));
+            assert_eq!((&file["set"], &file["set_hash"]), (&json!(set), &json!(digest_of(set).to_string())));
+            assert_eq!(read(&file.to_string()).map(|manifest| manifest.options), Ok(options));
+        }
+    }
+
+    #[test]
     fn what_is_wrong_in_a_file_is_told() {
         assert!(read("{}").unwrap_err().contains("format"));
-        let bugs = vec![all()[0]];
+        let bugs = vec![of_version(1)[0]];
         let options =
             TableOptions { bugs, starts: 1, seeds: 1, first_seed: 1, size: Size::Any, baseline: false };
         let file = write(&options, &Trials::new(), Value::Null);
         assert!(read(&file.to_string()).is_err(), "it says nothing of searches");
         for (key, value, told) in [
-            ("starts", json!(0), "options.starts is no number above 0"),
-            ("bugs", json!(["KB-999"]), "there is no bug \"KB-999\""),
-            ("machines", json!("huge"), "options.machines is no size of worlds"),
+            ("starts", json!(0), "options.starts must be a number above 0"),
+            ("bugs", json!(["KB-999"]), "unknown bug \"KB-999\""),
+            ("machines", json!("huge"), "options.machines must be one, many, any, small or damaged"),
         ] {
             let mut file = write(&options, &Trials::new(), json!({}));
             file["options"][key] = value;

@@ -5,11 +5,7 @@
 
 use klamm_core::flaw::Flaw;
 
-use super::Bug;
-
-const fn bug(number: u16, flaw: Flaw, sources: &'static [&'static str]) -> Bug {
-    Bug { number, flaw, sources }
-}
+use super::{Bug, bug};
 
 /// By number.
 pub(super) const BUGS: &[Bug] = &[

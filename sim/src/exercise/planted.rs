@@ -129,7 +129,7 @@ pub(super) fn plant_as(secret: &str, machines_min: usize, tries_max: u64) -> Res
                 && measured.seeds[1].is_some_and(|seeds| seeds <= SEEDS)
         })
     };
-    let easy: Vec<Flaw> = bugs::all().iter().filter(is_easy).map(|bug| bug.flaw).collect();
+    let easy: Vec<Flaw> = bugs::of_version(1).iter().filter(is_easy).map(|bug| bug.flaw).collect();
     let mut left: Vec<Flaw> = easy.iter().copied().filter(|flaw| !TOLD.contains(flaw)).collect();
     while !left.is_empty() {
         let flaw = left.swap_remove(draw(stream, left.len()));

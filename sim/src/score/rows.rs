@@ -17,7 +17,7 @@ pub fn heading(options: &ScoreOptions) -> String {
         "first_seed": first_seed,
         "machines": run.size.word(),
     });
-    format!("{}\n", json!({ "score": what }))
+    format!("{}\n", json!({ "score": what, "commit": crate::commit::get() }))
 }
 
 /// The line of a search.
@@ -61,15 +61,21 @@ pub fn read(options: &ScoreOptions, text: &str) -> Result<Searches, String> {
     for (number, line) in whole_lines(text).enumerate() {
         if number == 0 {
             let wanted = heading(options);
-            if line != wanted.trim_end() {
-                return Err(format!("line 1: it is of another score than {}", wanted.trim_end()));
+            // Files of earlier releases name no commit.
+            let settings =
+                |line: &str| serde_json::from_str::<Value>(line).ok().map(|mut it| it["score"].take());
+            if !line.starts_with('{') || settings(line) != settings(&wanted) {
+                return Err(format!(
+                    "line 1: the file is from another score; expected {}",
+                    wanted.trim_end()
+                ));
             }
             continue;
         }
         let value: Value =
             serde_json::from_str(line).map_err(|error| format!("line {}: {error}", number + 1))?;
         add(&mut searches, &value)
-            .ok_or_else(|| format!("line {}: it is no search that this version knows", number + 1))?;
+            .ok_or_else(|| format!("line {}: not a valid search result", number + 1))?;
     }
     Ok(searches)
 }

@@ -1,7 +1,6 @@
 //! `klamm bugs table`: what it takes to find each bug, and the same again from a manifest.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -14,6 +13,7 @@ use klamm_sim::swarm::Size;
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
+use super::super::sim::score::listed_seeds;
 use super::super::sim::{flaw, interruption, jobs, make_report_directory, save, size};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -24,36 +24,39 @@ use crate::text;
 /// `klamm bugs table`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Writes table.json, table.csv, table.html and manifest.json. Numbers of seeds depend on the version of
-Klamm only, seconds on the machine, too. The exit code is 3 if a seed fails without a bug, and 1 if a
-table that is made again is another one.")]
+Writes table.json, table.csv, table.html and manifest.json. Seed counts depend only on the version of
+Klamm; CPU times also depend on the machine. The exit code is 3 if a seed fails without an injected bug, and
+1 if the results differ from those in --manifest.")]
 pub(super) struct TableCommand {
-    /// A bug to look for, by its name or its number; may be given several times, all of them if not given
+    /// A bug to search for, by name or id; repeatable. Default: all bugs of --set
     #[arg(long = "bug", value_name = "NAME|ID", value_parser = flaw)]
     bugs: Vec<Flaw>,
-    /// How often each bug is looked for, every time from another seed on
+    /// The version of Klamm Bugs to measure
+    #[arg(long, value_name = "VERSION", default_value_t = bugs::VERSION, value_parser = super::set_version(), conflicts_with = "bugs")]
+    set: u32,
+    /// Searches per bug, each with its own range of seeds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1000))]
     starts: u64,
-    /// A search is given up after so many seeds
+    /// Maximum number of seeds per search
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// The first seed of the first search
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Worlds of one machine, of many, as each seed says, or small ones with little in them
+    /// Kind of run: one machine, a cluster, either (chosen by the seed), or small runs
     #[arg(long, value_name = "one|many|any|small", default_value = "any", value_parser = size)]
     machines: Size,
-    /// Leaves out the baseline: the same seeds with all faults in every run
+    /// Skips the baseline, which runs the same seeds with every kind of fault enabled
     #[arg(long)]
     no_baseline: bool,
-    /// Measures what this file of an earlier table says, and whether it comes to the same
+    /// Repeats the measurement in an earlier manifest.json, and compares the results
     #[arg(long, value_name = "FILE",
-          conflicts_with_all = ["bugs", "starts", "seeds", "first_seed", "machines", "no_baseline"])]
+          conflicts_with_all = ["bugs", "set", "starts", "seeds", "first_seed", "machines", "no_baseline"])]
     manifest: Option<PathBuf>,
-    /// Threads; all cores if not given
+    /// Number of threads. Default: all cores
     #[arg(long)]
     jobs: Option<usize>,
-    /// Where the files go
+    /// Output directory
     #[arg(long, default_value = "klamm-report", value_name = "DIRECTORY")]
     report: PathBuf,
 }
@@ -85,7 +88,7 @@ impl TableCommand {
         let table = Table::new(&options, &trials);
         let mut machine = machine();
         machine["threads"] = json!(jobs);
-        let facts = json!({ "commit": commit(), "machine": machine, "wall_seconds": wall_s });
+        let facts = json!({ "commit": klamm_sim::commit::get(), "machine": machine, "wall_seconds": wall_s });
         let file = manifest::write(&options, &trials, facts);
         let is_whole = trials.len() as u64 == searches;
         let put = |name: &str, text: String| save(&self.report.join(name), &text);
@@ -104,13 +107,13 @@ impl TableCommand {
             print_line(&format!("report: {}", self.report.join("table.html").display()));
         }
         if !is_whole {
-            let why = format!("{} of {searches} searches were done", trials.len());
+            let why = format!("{} of {searches} searches finished", trials.len());
             return Err(Failure::new(Exit::Interrupted, "the table was interrupted", why));
         }
         let alarms = table.alarms();
         if !alarms.is_empty() {
-            let why = format!("they fail without a bug, too: {alarms:?}");
-            return Err(Failure::new(Exit::Violation, "some seeds found a violation of their own", why));
+            let why = format!("seeds: {}", listed_seeds(&alarms));
+            return Err(Failure::new(Exit::Violation, "some seeds fail without an injected bug", why));
         }
         match (compared, before) {
             (Some(compared), Some(before)) => judge(&compared, &before, context),
@@ -121,7 +124,7 @@ impl TableCommand {
     fn options(&self) -> TableOptions {
         let is_wanted = |bug: &&Bug| self.bugs.is_empty() || self.bugs.contains(&bug.flaw);
         TableOptions {
-            bugs: bugs::all().iter().filter(is_wanted).copied().collect(),
+            bugs: bugs::of_version(self.set).iter().filter(is_wanted).copied().collect(),
             starts: self.starts,
             seeds: self.seeds,
             first_seed: self.first_seed,
@@ -134,8 +137,8 @@ impl TableCommand {
 fn read(path: &Path) -> Result<Manifest, Failure> {
     let text = text::read(path)?;
     manifest::read(&text).map_err(|error| {
-        Failure::new(Exit::Usage, format!("cannot measure again what {} says", path.display()), error)
-            .next("give the manifest.json that klamm bugs table has written")
+        Failure::new(Exit::Usage, format!("cannot read the manifest {}", path.display()), error)
+            .next("use a manifest.json written by klamm bugs table")
     })
 }
 
@@ -143,17 +146,6 @@ fn read(path: &Path) -> Result<Manifest, Failure> {
 fn computed() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::new(time.tv_sec.try_into().unwrap_or(0), time.tv_nsec.try_into().unwrap_or(0))
-}
-
-/// The commit that this program was built from, if its sources are still there.
-fn commit() -> Option<String> {
-    let sources = env!("CARGO_MANIFEST_DIR");
-    let said = Command::new("git")
-        .args(["-C", sources, "describe", "--always", "--abbrev=40", "--dirty"])
-        .output()
-        .ok()?;
-    let commit = String::from_utf8(said.stdout).ok()?;
-    Some(commit.trim().to_owned()).filter(|commit| said.status.success() && !commit.is_empty())
 }
 
 fn machine() -> Value {
@@ -188,11 +180,11 @@ fn judge(compared: &Comparison, before: &Manifest, context: &Context) -> Outcome
     if compared.is_same() {
         if !context.is_json() {
             let runs = match compared.other_runs {
-                0 => "every run ended with the same hash".to_owned(),
-                others => format!("{others} of them ran otherwise"),
+                0 => "every run has the same digest".to_owned(),
+                others => format!("{others} of them have a different digest"),
             };
             print_line(&format!(
-                "the same as before: all {} searches took as many seeds; {runs}",
+                "reproduced: all {} searches took the same number of seeds; {runs}",
                 compared.searches
             ));
         }
@@ -200,11 +192,13 @@ fn judge(compared: &Comparison, before: &Manifest, context: &Context) -> Outcome
     }
     let mut why = compared.differ.iter().take(3).cloned().collect::<Vec<_>>();
     why.push(format!("{} of {} searches differ", compared.differ.len(), compared.searches));
-    let failure = Failure::new(Exit::Failure, "the table is not the same", why.join("; "));
+    let failure = Failure::new(Exit::Failure, "the results differ from the manifest", why.join("; "));
     let here = env!("CARGO_PKG_VERSION");
     Err(match before.version == here {
-        true => failure.next("see which commit both files name"),
-        false => failure.next(format!("use version {}, which has made it; this is {here}", before.version)),
+        true => failure.next("compare the commits in the two manifests"),
+        false => {
+            failure.next(format!("use Klamm {}, which wrote the manifest; this is {here}", before.version))
+        }
     })
 }
 

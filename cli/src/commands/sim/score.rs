@@ -1,5 +1,6 @@
 //! `klamm sim score`: how many seeds each flaw needs to be found.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,35 +25,34 @@ use crate::render::{print_line, print_text};
 /// `klamm sim score`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A flaw counts as found by a seed that fails with it and keeps every promise without it. Searches are
-written down as they end, and --resume goes on with them. The exit code is 3 if a seed fails without
-a flaw.")]
+A seed finds a bug if it fails with the bug and passes without it. Each search is saved when it ends, so
+--resume can continue an interrupted score. The exit code is 3 if a seed fails without an injected bug.")]
 pub(super) struct ScoreCommand {
-    /// A flaw to look for; may be given several times, all of them if not given
-    #[arg(long = "flaw", value_name = "SLUG", value_parser = flaw)]
+    /// A bug to search for, by name or id; repeatable. Default: all bugs
+    #[arg(long = "flaw", visible_alias = "bug", value_name = "SLUG", value_parser = flaw)]
     flaws: Vec<Flaw>,
-    /// How often each flaw is looked for, every time among other seeds
+    /// Searches per bug, each with its own range of seeds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..))]
     campaigns: u64,
-    /// A search is given up after so many seeds
+    /// Maximum number of seeds per search
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// The first seed of the first campaign
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Makes the first find of each flaw smaller for up to so many seconds of one thread
+    /// Shrinks the first failing run of each bug for up to this many seconds
     #[arg(long, default_value_t = 0, value_name = "SECONDS")]
     shrink_budget: u64,
-    /// Threads; all cores if not given
+    /// Number of threads. Default: all cores
     #[arg(long)]
     jobs: Option<usize>,
-    /// Worlds of one machine, of many, as each seed says, or small ones with little in them
+    /// Kind of run: one machine, a cluster, either (chosen by the seed), or small runs
     #[arg(long, value_name = "one|many|any|small", default_value = "any", value_parser = size)]
     machines: Size,
-    /// Goes on with the score whose searches are in the report's directory
+    /// Continues the score that is saved in the report directory
     #[arg(long)]
     resume: bool,
-    /// Where the page, the table and the searches go
+    /// Output directory for the page, the table and the searches
     #[arg(long, default_value = "klamm-report", value_name = "DIRECTORY")]
     report: PathBuf,
 }
@@ -87,16 +87,16 @@ impl ScoreCommand {
         } else {
             let found = scores.iter().filter(|score| score.verdict() == Verdict::Found).count();
             print_text(&format!("\n{}", table(&scores)));
-            print_line(&format!("{found} of {} flaws found in every campaign", options.flaws.len()));
+            print_line(&format!("{found} of {} bugs found in every campaign", options.flaws.len()));
             print_line(&format!("report: {}", self.report.join("score.html").display()));
         }
         if !alarms.is_empty() {
-            let why = format!("they fail without a flaw, too: {alarms:?}");
-            Err(Failure::new(Exit::Violation, "some seeds found a violation of their own", why))
+            let why = format!("seeds: {}", listed_seeds(&alarms));
+            Err(Failure::new(Exit::Violation, "some seeds fail without an injected bug", why))
         } else if !goes_on() {
-            let why = "what was done is in the report";
+            let why = "the finished searches are in the report";
             Err(Failure::new(Exit::Interrupted, "the score was interrupted", why)
-                .next("the same line with --resume goes on"))
+                .next("repeat the command with --resume to continue"))
         } else {
             Ok(())
         }
@@ -127,8 +127,8 @@ impl ScoreCommand {
                     break;
                 }
                 let smaller = Smaller {
-                    before: shrunk.before.0,
-                    events: shrunk.outcome.events,
+                    before: shrunk.before.0 - shrunk.start_up_before,
+                    events: shrunk.outcome.events_after_start_up(),
                     milliseconds: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
                     token: token(&shrunk),
                 };
@@ -141,12 +141,17 @@ impl ScoreCommand {
     }
 }
 
+/// Seeds as a comma-separated list.
+pub(crate) fn listed_seeds(seeds: &BTreeSet<u64>) -> String {
+    seeds.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
+}
+
 fn print_search(flaw: Flaw, search: &Search, context: &Context) {
     if context.is_json() {
         return;
     }
     let what = search.find.as_ref().map_or_else(
-        || format!("not in {} seeds, {} went another way", search.tried, search.reached),
+        || format!("not found in {} seeds; it changed {} of the runs", search.tried, search.reached),
         |find| format!("{} seeds: {} {}", find.seeds, find.check, find.sentence),
     );
     print_line(&format!("{:<30} {what}", flaw.slug()));
