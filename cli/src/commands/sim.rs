@@ -178,7 +178,7 @@ struct Plan {
 }
 
 pub(super) fn flaw(name: &str) -> Result<Flaw, String> {
-    klamm_sim::bugs::find(name).map(|bug| bug.flaw).ok_or_else(|| {
+    klamm_sim::bugs::find(name).map(|bug| bug.flaw).or_else(|| Flaw::from_slug(name)).ok_or_else(|| {
         let known: Vec<&str> = Flaw::ALL.iter().map(|flaw| flaw.slug()).collect();
         format!("there is no such flaw; there are {}", known.join(", "))
     })
