@@ -47,14 +47,14 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::Disk(op, Err(DiskError { step, kind })) => {
             format!("FAILED at step {step} with {kind}: {}", disk(op), kind = plain(&kind))
         }
-        Input::Job(job, _) => format!("computed: {}", plain(&job)),
+        Input::Job(job, _) => format!("background job done: {}", plain(&job)),
         Input::Wake => "wakes".to_owned(),
-        Input::Shutdown => "is asked to stop".to_owned(),
-        Input::Certified(id, name) => format!("c{} shows a certificate of {name}", id.0),
-        Input::Worked(id, time) => format!("a request of c{} has taken {time}", id.0, time = plain(&time)),
-        Input::Negotiated(ticket, Ok(_)) => format!("Kerberos goes on with c{}", ticket.connection.0),
+        Input::Shutdown => "receives a shutdown request".to_owned(),
+        Input::Certified(id, name) => format!("c{} presents a certificate for {name}", id.0),
+        Input::Worked(id, time) => format!("a request of c{} took {time}", id.0, time = plain(&time)),
+        Input::Negotiated(ticket, Ok(_)) => format!("Kerberos step for c{} succeeded", ticket.connection.0),
         Input::Negotiated(ticket, Err(reason)) => {
-            format!("Kerberos refuses c{}: {reason}", ticket.connection.0)
+            format!("Kerberos rejects c{}: {reason}", ticket.connection.0)
         }
         Input::StoresChecked(ticket, _) => {
             format!("the stores named by c{} were checked", ticket.connection.0)
@@ -62,7 +62,7 @@ pub(crate) fn input(input: &Input, machines: &[Machine]) -> String {
         Input::TokenChecked(ticket, checked) => {
             format!("the token of c{}: {checked}", ticket.connection.0, checked = plain(&checked))
         }
-        Input::Survey(_, partitions) => format!("is asked where {} logs end", partitions.len()),
+        Input::Survey(_, partitions) => format!("requests the end offsets of {} logs", partitions.len()),
         Input::DescribeQuorum => "requests the state of the quorum".into(),
         Input::PingBrokers => "pings the other brokers".into(),
     }
@@ -87,18 +87,20 @@ pub(crate) fn effect(effect: &Effect, machines: &[Machine]) -> String {
             format!("c{} may send: {admission}", id.0, admission = plain(&admission))
         }
         Effect::Disk(op) => format!("disk: {}", disk(op)),
-        Effect::Job(_) => "computes".to_owned(),
+        Effect::Job(_) => "starts a background job".to_owned(),
         Effect::CheckStores(ticket, _) => format!("checks the stores named by c{}", ticket.connection.0),
         Effect::Observe(event) => {
             let partition = partition_of(event).map_or(String::new(), |name| format!("{name} "));
             format!("{partition}{}", sentence(event, |id| name_of(machines, id)))
         }
         Effect::Halt(reason) => halt(reason),
-        Effect::ExchangeStores(listener, _) => format!("opens the stores of listener {listener} anew"),
-        Effect::MeasureWork(is_wanted) => format!("wants to know how long requests take: {is_wanted}"),
-        Effect::Negotiate(ticket, ..) => format!("asks Kerberos about c{}", ticket.connection.0),
+        Effect::ExchangeStores(listener, _) => {
+            format!("reloads the key and trust stores of listener {listener}")
+        }
+        Effect::MeasureWork(is_wanted) => format!("measures request times: {is_wanted}"),
+        Effect::Negotiate(ticket, ..) => format!("starts a Kerberos step for c{}", ticket.connection.0),
         Effect::CheckToken(ticket, ..) => format!("checks the token of c{}", ticket.connection.0),
-        Effect::Surveyed(_, ends) => format!("says where {} logs end", ends.len()),
+        Effect::Surveyed(_, ends) => format!("reports the end offsets of {} logs", ends.len()),
         Effect::SetLogLevel(logger, level) => format!("sets {logger} to {}", plain(&level)),
     }
 }

@@ -150,7 +150,7 @@ impl Trace {
     pub fn render(&self) -> String {
         let mut text = String::new();
         if self.dropped > 0 {
-            let _ = writeln!(text, "({} earlier lines are left out)", self.dropped);
+            let _ = writeln!(text, "({} earlier lines omitted)", self.dropped);
         }
         for line in &self.lines {
             let node = line.node.map_or(String::new(), |node| format!("n{node}"));
@@ -206,7 +206,7 @@ mod tests {
             trace.line(Time(number), None, format!("line {number}"));
         }
         let text = trace.render();
-        assert!(text.starts_with("(3 earlier lines are left out)\n"), "{text}");
+        assert!(text.starts_with("(3 earlier lines omitted)\n"), "{text}");
         assert!(!text.contains("line 2") && text.contains("line 3") && text.contains("line 4"));
     }
 

@@ -106,6 +106,15 @@ pub(crate) fn sentence(event: &Event, name: impl Fn(BrokerId) -> String) -> Stri
         Event::LoginRefused { name, reason, .. } => {
             format!("rejects the authentication of {}: {reason}", name.as_deref().unwrap_or("a client"))
         }
+        Event::CopyRemoved { partition, dir } => {
+            format!("removes its copy of {partition} from log directory {dir}")
+        }
+        Event::ReplicaMoved { partition, from, to } => {
+            format!("moves {partition} from log directory {from} to {to}")
+        }
+        Event::ReplicaStays { partition, to, kind } => {
+            format!("fails to move {partition} to log directory {to} ({})", plain(kind))
+        }
         other => plain(other),
     }
 }

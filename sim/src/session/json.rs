@@ -6,6 +6,7 @@ use super::compare::Difference;
 use super::state::{
     Doing, MachineState, MessageState, PartitionState, ReplicaState, State, host_text, packet_text,
 };
+use super::story::{Kind, Step};
 use super::tape::Remark;
 use crate::checkers::{Check, Violation};
 
@@ -111,17 +112,39 @@ pub(super) fn remark(remark: &Remark) -> Value {
 }
 
 /// The promise that is broken, in one sentence.
-pub(super) fn failure(violation: &Violation) -> Value {
-    let Violation { check, object, sentence, time } = violation;
+pub(super) fn failure_sentence(violation: &Violation) -> String {
+    let Violation { check, object, sentence, .. } = violation;
     let meaning = check.meaning();
     let first = meaning.chars().next().map(|first| first.to_uppercase().to_string()).unwrap_or_default();
     let rest = meaning.get(1..).unwrap_or_default();
+    format!("{first}{rest}: {object}: {sentence}.")
+}
+
+pub(super) fn failure(violation: &Violation) -> Value {
+    let Violation { check, time, .. } = violation;
     json!({
         "code": check.code(),
-        "sentence": format!("{first}{rest}: {object}: {sentence}."),
+        "sentence": failure_sentence(violation),
         "ns": time.0,
         "promise": *check != Check::Script,
     })
+}
+
+pub(super) fn step(step: &Step) -> Value {
+    let kind = match step.kind {
+        Kind::Start => "start",
+        Kind::Script => "script",
+        Kind::Client => "client",
+        Kind::Cluster => "cluster",
+        Kind::Fault => "fault",
+        Kind::Repair => "repair",
+        Kind::Loss => "loss",
+        Kind::Goal => "goal",
+        Kind::End => "end",
+    };
+    let line =
+        step.line.as_ref().map(|it| json!({ "number": it.number, "text": it.text, "comment": it.comment }));
+    json!({ "event": step.event, "ns": step.time.0, "kind": kind, "text": step.caption, "line": line })
 }
 
 pub(super) fn difference(difference: &Difference) -> Value {

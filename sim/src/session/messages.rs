@@ -5,6 +5,8 @@
 //! | `list` | | what can be played |
 //! | `begin` | `plot`: a link's or a file's text | everything |
 //! | `go` | `event`, `ns`, `events` or `sights` | the states there |
+//! | `go` | `step`, `world` | the states at that step of the world's `steps` |
+//! | `preview` | `plot` | its initial `state`; the session is not changed |
 //! | `film` | `frames`, `every` so many sights | states one after the other, the last one stays |
 //! | `strike`, `branch` | `world`, `what` | everything |
 //! | `keep` | `world` | everything |
@@ -22,6 +24,7 @@ use serde_json::{Map, Value, json};
 
 use super::plot::{Plot, Subject};
 use super::strike::Strike;
+use super::verdict::first_difference;
 use super::{Place, Session, json as shown};
 use crate::clock::Time;
 use crate::exercise::{self, Exercise};
@@ -56,14 +59,15 @@ impl Lab {
     /// The answer to a message.
     pub fn answer(&mut self, message: &str) -> String {
         let answer = serde_json::from_str(message)
-            .map_err(|error| format!("this is no message: {error}"))
+            .map_err(|error| format!("the message is not valid JSON: {error}"))
             .and_then(|message: Value| self.answered(&message));
         answer.unwrap_or_else(|error| json!({ "error": error })).to_string()
     }
 
     fn answered(&mut self, message: &Value) -> Result<Value, String> {
-        let text =
-            |key: &str| message[key].as_str().ok_or_else(|| format!("the message needs a text {key:?}"));
+        let text = |key: &str| {
+            message[key].as_str().ok_or_else(|| format!("the message needs the string field {key:?}"))
+        };
         let number = |key: &str| message[key].as_u64();
         let is_whole = message["whole"] == true;
         let what = text("do")?;
@@ -75,6 +79,10 @@ impl Lab {
             list["exercises"] = self.exercises.answered("exercises", message)?["exercises"].take();
             return Ok(list);
         }
+        if what == "preview" {
+            let mut session = Session::begin(&Plot::parse(text("plot")?)?)?;
+            return Ok(json!({ "state": at_step(&mut session, 0, 0, is_whole)?["states"][0].take() }));
+        }
         if what == "begin" {
             let plot = Plot::parse(text("plot")?)?;
             let session = Session::begin(&plot)?;
@@ -85,12 +93,16 @@ impl Lab {
             answer["same"] = json!(is_same);
             return Ok(answer);
         }
-        let session = self.session.as_mut().ok_or("nothing is played yet: begin something first")?;
+        let session = self.session.as_mut().ok_or("no run is open in this window: reload the page")?;
         let world = usize::try_from(number("world").unwrap_or(0)).unwrap_or(usize::MAX);
         if world >= session.len() {
-            return Err(format!("there is no world {world}"));
+            return Err(format!("there is no branch {world}"));
         }
         match what {
+            "go" if message["step"].is_u64() => {
+                let step = number("step").and_then(|step| usize::try_from(step).ok());
+                at_step(session, world, step.unwrap_or(usize::MAX), is_whole)
+            }
             "go" => {
                 let place = [
                     number("event").map(Place::Event),
@@ -103,7 +115,7 @@ impl Lab {
                         .into_iter()
                         .flatten()
                         .next()
-                        .ok_or("go where? event, ns, events or sights says it")?,
+                        .ok_or("\"go\" needs one of event, ns, events, sights or step")?,
                 );
                 Ok(present(session, is_whole))
             }
@@ -133,13 +145,14 @@ impl Lab {
                 Ok(everything(session, is_whole))
             }
             "shrink" => {
-                let plot = session.shrink(TRIES_MAX, self.jobs).ok_or("no promise is broken here")?;
+                let plot =
+                    session.shrink(TRIES_MAX, self.jobs).ok_or("this run has no violation to shrink")?;
                 *session = Session::begin(&plot)?;
                 Ok(everything(session, is_whole))
             }
             "file" => Ok(json!({ "file": session.plot().file() })),
             "details" => Ok(json!({ "details": session.details(world) })),
-            other => Err(format!("{other:?} is nothing that can be asked for")),
+            other => Err(format!("unknown request {other:?}")),
         }
     }
 }
@@ -161,7 +174,40 @@ fn position(session: &Session) -> Vec<u64> {
 }
 
 fn states(session: &mut Session, is_whole: bool) -> Value {
-    (0..session.len()).map(|world| shown::state(&session.state(world), is_whole)).collect::<Vec<_>>().into()
+    session.worlds.iter_mut().map(|world| world.scene().json(is_whole)).collect()
+}
+
+/// Goes to a step of a world. A step between two lines of the script is answered with its own picture.
+fn at_step(session: &mut Session, world: usize, step: usize, is_whole: bool) -> Result<Value, String> {
+    let step =
+        session.worlds[world].steps().get(step).ok_or_else(|| format!("there is no step {step}"))?.clone();
+    if world == 0 || step.event <= session.common() {
+        session.jump(Place::Event(step.event));
+    } else {
+        session.jump(Place::Time(step.time));
+        session.worlds[world].go(step.event);
+    }
+    let mut answer = present(session, is_whole);
+    let is_shared = step.event <= session.common();
+    for number in (0..session.len()).filter(|number| is_shared || *number == world) {
+        let Some(scene) = &step.scene else { break };
+        // The hash stays that of the link.
+        let hash = answer["states"][number]["hash"].take();
+        answer["states"][number] = scene.json(is_whole);
+        answer["states"][number]["hash"] = hash;
+    }
+    Ok(answer)
+}
+
+/// The first difference that the pictures show, and the records whose outcome differs.
+fn difference(session: &Session) -> Option<Value> {
+    let [one, other] = &session.worlds[..] else { return None };
+    let traced = session.difference().as_ref().map(shown::difference);
+    let Some(steps) = first_difference(one.steps(), other.steps()) else { return traced };
+    let remark = |step: &super::story::Step| json!({ "event": step.event, "ns": step.time.0, "node": null, "partition": null, "kind": "change", "text": step.caption });
+    let mut difference = traced.unwrap_or_else(|| json!({ "endings": [] }));
+    difference["first"] = json!(steps.map(|step| step.map(remark)));
+    Some(difference)
 }
 
 /// The states where one stands, and the text by which one comes back.
@@ -179,7 +225,13 @@ fn everything(session: &mut Session, is_whole: bool) -> Value {
         let from = near.saturating_sub(REMARKS_MAX / 2).min(remarks.len().saturating_sub(REMARKS_MAX));
         let shown: Vec<Value> = remarks.iter().skip(from).take(REMARKS_MAX).map(shown::remark).collect();
         let strikes = session.plot.worlds[world].iter();
+        let played = &session.worlds[world];
         json!({
+            "steps": played.steps().iter().map(shown::step).collect::<Vec<_>>(),
+            "verdict": played.verdict,
+            "actions": played.actions(),
+            "start": played.span().0,
+            "audit": played.span().1,
             "events": session.events(world),
             "end_ns": session.sights(world).last().map(|sight| sight.time.0),
             "remarks": shown,
@@ -198,17 +250,17 @@ fn everything(session: &mut Session, is_whole: bool) -> Value {
         }
         _ => {
             let title = match &plot.subject {
-                Subject::Token(_) | Subject::Sealed(_) => "A shrunk run".to_owned(),
-                _ => format!("Run {}", plot.seed),
+                Subject::Token(_) | Subject::Sealed(_) => "Shrunk run".to_owned(),
+                _ => format!("Random run {}", plot.seed),
             };
-            let text = "Random clients work, and random faults strike; then everything is healed, read back, and compared with what clients were told.";
+            let text = "Random clients run while random faults are injected. Then all faults are healed, and the logs are compared with the acknowledgements.";
             json!({ "title": title, "text": text })
         }
     };
     let more = json!({
         "worlds": worlds,
         "about": about,
-        "difference": session.difference().as_ref().map(shown::difference),
+        "difference": difference(session),
     });
     if let (Value::Object(answer), Value::Object(more)) = (&mut answer, more) {
         answer.extend::<Map<String, Value>>(more);

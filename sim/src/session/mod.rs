@@ -13,11 +13,14 @@ mod json;
 mod less;
 mod messages;
 mod plot;
+mod scene;
 mod seal;
 mod sight;
 mod state;
+mod story;
 mod strike;
 mod tape;
+mod verdict;
 mod world;
 
 pub use compare::{Difference, Ending};
@@ -222,7 +225,7 @@ impl Session {
     fn struck(&self, world: usize, strike: Strike) -> Result<(Vec<(u64, Strike)>, u64), String> {
         let at = self.worlds[world].at();
         if at >= self.worlds[world].end() {
-            return Err("here the run is over, and nothing happens any more: go back first".to_owned());
+            return Err("the run has ended: go back to an earlier event first".to_owned());
         }
         let mut strikes = self.plot.worlds[world].clone();
         strikes.retain(|(event, _)| *event <= at);
@@ -251,5 +254,7 @@ impl Session {
     }
 }
 
+#[cfg(test)]
+mod page_tests;
 #[cfg(test)]
 mod tests;

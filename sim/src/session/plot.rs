@@ -104,7 +104,7 @@ impl Plot {
     /// In a sentence, what cannot be read.
     pub fn parse(text: &str) -> Result<Self, String> {
         if text.len() > PLOT_BYTES_MAX {
-            return Err(format!("a session has at most {} KiB", PLOT_BYTES_MAX >> 10));
+            return Err(format!("a saved session or link may have at most {} KiB", PLOT_BYTES_MAX >> 10));
         }
         if let Some(rest) = text.trim_start().strip_prefix(FIRST_LINE) {
             let is_scenario = |line: &&str| line.starts_with('|');
@@ -128,7 +128,7 @@ impl Plot {
             let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
             decoded(value)
                 .map(|value| (key.to_owned(), value))
-                .ok_or_else(|| format!("{pair:?} is no part of a link"))
+                .ok_or_else(|| format!("invalid percent-encoding in {pair:?}"))
         });
         Self::of(pairs.collect::<Result<_, _>>()?)
     }
@@ -137,14 +137,13 @@ impl Plot {
         let mut subject = None;
         let mut plot = Self::new(Subject::Cluster(3), 1);
         for (key, value) in pairs {
-            let wrong = || format!("{value:?} is no {key}");
+            let wrong = || format!("invalid {key} {value:?}");
             match key.as_str() {
                 "cluster" => {
                     let machines =
                         value.parse().ok().filter(|machines| (1..=MACHINES_MAX).contains(machines));
-                    let machines = machines.ok_or_else(|| {
-                        format!("a cluster has 1 to {MACHINES_MAX} machines, not {value:?}")
-                    })?;
+                    let machines = machines
+                        .ok_or_else(|| format!("a cluster has 1 to {MACHINES_MAX} nodes, not {value:?}"))?;
                     subject = Some(Subject::Cluster(machines));
                 }
                 "scenario" => subject = Some(Subject::Scenario(value)),
@@ -155,22 +154,24 @@ impl Plot {
                 "seed" => plot.seed = value.parse().map_err(|_| wrong())?,
                 "flaw" => plot.flaw = Some(Flaw::from_slug(&value).ok_or_else(wrong)?),
                 "branch" if plot.worlds.len() < 2 => plot.worlds.push(Vec::new()),
-                "branch" => return Err("there are at most two worlds".to_owned()),
+                "branch" => return Err("a session has at most two branches".to_owned()),
                 "strike" => {
                     let (event, strike) = value.split_once(' ').ok_or_else(wrong)?;
                     let event = event.parse().map_err(|_| wrong())?;
                     let strikes = plot.worlds.last_mut().expect("there is always one");
                     if strikes.last().is_some_and(|(last, _)| *last > event) {
-                        return Err(format!("{value:?} stands behind something that is done later"));
+                        return Err(format!(
+                            "the action {value:?} is out of order: event numbers must ascend"
+                        ));
                     }
                     strikes.push((event, Strike::parse(strike)?));
                 }
                 "at" => plot.at = value.parse().map_err(|_| wrong())?,
                 "hash" => plot.digest = Some(Digest::parse(&value).ok_or_else(wrong)?),
-                _ => return Err(format!("a session has no {key:?}")),
+                _ => return Err(format!("unknown key {key:?} in the session")),
             }
         }
-        plot.subject = subject.ok_or("a session names a cluster, a scenario or a run")?;
+        plot.subject = subject.ok_or("a session must name a cluster, a scenario or a run")?;
         Ok(plot)
     }
 }
@@ -234,13 +235,13 @@ mod tests {
     #[test]
     fn what_is_wrong_in_a_link_is_told() {
         for (text, part) in [
-            ("", "names a cluster"),
-            ("cluster=9", "1 to 5 machines"),
-            ("cluster=3&seed=x", "\"x\" is no seed"),
-            ("cluster=3&strike=5+eat+n0", "\"eat\" is nothing"),
-            ("cluster=3&strike=5+kill+n0&strike=4+kill+n1", "done later"),
-            ("cluster=3&colour=red", "no \"colour\""),
-            ("cluster=%F", "no part of a link"),
+            ("", "must name a cluster"),
+            ("cluster=9", "1 to 5 nodes"),
+            ("cluster=3&seed=x", "invalid seed \"x\""),
+            ("cluster=3&strike=5+eat+n0", "unknown action \"eat\""),
+            ("cluster=3&strike=5+kill+n0&strike=4+kill+n1", "out of order"),
+            ("cluster=3&colour=red", "unknown key \"colour\""),
+            ("cluster=%F", "invalid percent-encoding"),
         ] {
             let error = Plot::parse(text).expect_err(text);
             assert!(error.contains(part), "{text}: {error}");

@@ -4,6 +4,7 @@ use klamm_core::types::{LeaderEpoch, Offset};
 use klamm_wire::messages::{Request, Response};
 
 use super::sight::is_quiet;
+use super::story::host_name;
 use super::tape::{Content, Tape};
 use crate::clients::Card;
 use crate::clients::record::{RecordId, decode};
@@ -15,7 +16,7 @@ use crate::replicas::{Entry, ReplicaLog, Truth};
 use crate::world::World;
 
 /// So many of a log's newest batches are shown.
-const BATCHES_MAX: usize = 24;
+pub(super) const BATCHES_MAX: usize = 24;
 /// So many records are named in a batch.
 const NAMED_MAX: usize = 6;
 
@@ -170,22 +171,26 @@ impl State {
     }
 }
 
-fn machine(world: &World, node: NodeId) -> MachineState {
+pub(super) fn doing(world: &World, node: NodeId) -> Doing {
     let machine = &world.machines[node];
     let stands = machine.paused_until.is_some_and(|until| until > world.now());
-    let doing = match (machine.is_running(), machine.is_ready()) {
+    match (machine.is_running(), machine.is_ready()) {
         (true, _) if stands => Doing::Stands,
         (true, true) => Doing::Serves,
         (true, false) => Doing::Loads,
         (false, _) if machine.has_power => Doing::Down,
         (false, _) => Doing::Dark,
-    };
+    }
+}
+
+fn machine(world: &World, node: NodeId) -> MachineState {
+    let machine = &world.machines[node];
     let roles = machine.config.roles;
     MachineState {
         id: machine.config.node_id,
         roles: (roles.broker, roles.controller),
         life: machine.life,
-        doing,
+        doing: doing(world, node),
         is_cut_off: world.is_cut_off_by_hand(node),
         is_full: machine.disk.faults.free_bytes == Some(0),
     }
@@ -248,7 +253,7 @@ fn batches(world: &World, tape: &Tape, truth: &Truth, (node, log): (NodeId, &Rep
     if found.is_empty() { batches } else { found }
 }
 
-fn names(tape: &Tape, content: &Content) -> Vec<String> {
+pub(super) fn names(tape: &Tape, content: &Content) -> Vec<String> {
     match content {
         Content::Records(ids) => ids.iter().take(NAMED_MAX).map(|id| tape.label(*id)).collect(),
         Content::Marker { is_commit: true } => vec!["commit".to_owned()],
@@ -267,7 +272,7 @@ fn message(world: &World, tape: &Tape, it: &UnderWay<'_>) -> MessageState {
         to: it.to,
         sent: it.sent,
         arrives: it.arrives,
-        text: said.as_ref().map_or_else(|| "The connection is gone".to_owned(), |said| said.text.clone()),
+        text: said.as_ref().map_or_else(|| "Connection closed".to_owned(), |said| said.text.clone()),
         records: names.take(NAMED_MAX).collect(),
         is_answer: matches!(it.packet, Packet::Reply(_) | Packet::ReplyFrame(..)),
         is_error: said.is_some_and(|said| said.is_error),
@@ -275,17 +280,20 @@ fn message(world: &World, tape: &Tape, it: &UnderWay<'_>) -> MessageState {
     }
 }
 
-/// What a message that is under way says.
-pub(super) fn message_text(world: &World, name: &PacketName) -> Option<String> {
+/// A message in flight by its API, records and ends, as in `Produce request b, c from p to n0`.
+pub(super) fn message_text(world: &World, tape: &Tape, name: &PacketName) -> Option<String> {
     let found = world.network.under_way().find(|it| it.name == *name)?;
-    Some(
-        words::of(found.packet, &world.replicas)
-            .map_or_else(|| "The connection is gone".to_owned(), |said| said.text),
-    )
+    let MessageState { records, is_answer, .. } = message(world, tape, &found);
+    let kind = if is_answer { "response" } else { "request" };
+    let said = words::of(found.packet, &world.replicas);
+    let what =
+        said.map_or_else(|| "Connection close".to_owned(), |said| format!("{} {kind}", said.api.name()));
+    let records = if records.is_empty() { String::new() } else { format!(" {}", records.join(", ")) };
+    Some(format!("{what}{records} from {} to {}", host_name(world, found.from), host_name(world, found.to)))
 }
 
 /// Of the batches that a message carries.
-fn crcs(packet: &Packet) -> Vec<u32> {
+pub(super) fn crcs(packet: &Packet) -> Vec<u32> {
     let records: Vec<&klamm_wire::Records> = match packet {
         Packet::Request(request) => match &request.body {
             Request::Produce(produce) => produce

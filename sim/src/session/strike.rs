@@ -120,12 +120,14 @@ impl Strike {
     /// In a sentence, what could stand there.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (word, rest) = text.split_once(' ').unwrap_or((text, ""));
-        let whom = || (!rest.is_empty()).then(|| rest.to_owned()).ok_or(format!("{text:?} names no client"));
+        let whom = || {
+            (!rest.is_empty()).then(|| rest.to_owned()).ok_or(format!("{text:?} needs the name of a client"))
+        };
         if let Some((deed, _)) = DEEDS.iter().find(|(_, known)| *known == word) {
             let node = rest.strip_prefix('n').and_then(|number| number.parse().ok());
             return Ok(Self::Machine(
                 *deed,
-                node.ok_or(format!("{rest:?} is no machine: they are called n0, n1, ..."))?,
+                node.ok_or(format!("unknown node {rest:?}: nodes are named n0, n1, ..."))?,
             ));
         }
         if text == "release" {
@@ -135,7 +137,7 @@ impl Strike {
             return Next::parse(word == "lose", rest).map(|next| Self::Next(Box::new(next)));
         }
         if let Some((hold, _)) = HOLDS.iter().find(|(_, known)| *known == word) {
-            return Ok(Self::Message(*hold, packet(rest).ok_or(format!("{rest:?} names no message"))?));
+            return Ok(Self::Message(*hold, packet(rest).ok_or(format!("invalid message id {rest:?}"))?));
         }
         match word {
             "send" => whom().map(Self::Send),
@@ -143,7 +145,7 @@ impl Strike {
             _ => {
                 let known = DEEDS.iter().map(|(_, word)| *word).chain(HOLDS.iter().map(|(_, word)| *word));
                 let known: Vec<&str> = known.chain(["send", "read"]).collect();
-                Err(format!("{word:?} is nothing that can be done; there are {}", known.join(", ")))
+                Err(format!("unknown action {word:?}; the actions are {}", known.join(", ")))
             }
         }
     }
@@ -153,12 +155,12 @@ impl Strike {
         world.note_by_hand(&self.to_string());
         let told = match self {
             Self::Machine(deed, node) if *node < world.machines.len() => deed_done(world, *deed, *node),
-            Self::Machine(_, node) => Err(format!("there is no machine n{node}")),
-            Self::Message(hold, name) => message_hit(world, *hold, name),
-            Self::Next(next) => next.wait(world).map(|()| format!("from now on: {self}")),
+            Self::Machine(_, node) => Err(format!("there is no node n{node}")),
+            Self::Message(hold, name) => message_hit(world, tape, *hold, name),
+            Self::Next(next) => next.wait(world).map(|()| next.to_words()),
             Self::ReleaseAll => {
                 world.release();
-                Ok("what was held back goes on".to_owned())
+                Ok("all held messages are released".to_owned())
             }
             Self::Send(client) => scenario::send_by_hand(world, client).map(|id| {
                 let label = tape.name_by_hand(id);
@@ -166,7 +168,8 @@ impl Strike {
             }),
             Self::Read(client) => scenario::read_by_hand(world, client).map(|()| format!("{client} reads")),
         };
-        let text = told.unwrap_or_else(|why| format!("nothing came of \u{201c}{self}\u{201d}: {why}"));
+        let text = told.unwrap_or_else(|why| format!("No effect: \u{201c}{self}\u{201d}: {why}"));
+        tape.actions.push(text.clone());
         world.tell(|| format!("** {text}"));
     }
 }
@@ -176,12 +179,19 @@ impl Next {
     fn parse(loses: bool, text: &str) -> Result<Self, String> {
         let words: Vec<&str> = text.split_whitespace().collect();
         let [kind @ ("request" | "answer"), api, "from", from, "to", to] = words[..] else {
-            return Err(format!("{text:?} names no message: write it like \"answer Produce from n0 to p\""));
+            return Err(format!("invalid message {text:?}: write it like \"request Produce from p to n0\""));
         };
         let found = ApiKey::ALL.iter().find(|known| known.name() == api).copied();
         let names = || ApiKey::ALL.iter().map(|api| api.name());
         let api = found.ok_or_else(|| scenario::unknown("API", api, names()))?;
         Ok(Self { loses, is_answer: kind == "answer", api, from: from.to_owned(), to: to.to_owned() })
+    }
+
+    fn to_words(&self) -> String {
+        let Self { loses, is_answer, api, from, to } = self;
+        let (kind, fate) =
+            (if *is_answer { "response" } else { "request" }, if *loses { "dropped" } else { "held" });
+        format!("the next {} {kind} from {from} to {to} will be {fate}", api.name())
     }
 
     fn wait(&self, world: &mut World) -> Result<(), String> {
@@ -198,7 +208,9 @@ impl Next {
             let is_called =
                 |client: &usize| world.client(*client).actor().is_some_and(|it| it.name() == *name);
             let client = (0..world.client_count()).find(is_called);
-            client.map(|client| vec![Host::Client(client)]).ok_or(format!("nobody is called {name}"))
+            client
+                .map(|client| vec![Host::Client(client)])
+                .ok_or(format!("there is no node or client {name}"))
         };
         let (from, to) = (host(&self.from)?, host(&self.to)?);
         let Self { loses, is_answer, api, .. } = *self;
@@ -223,7 +235,7 @@ fn deed_done(world: &mut World, deed: Deed, node: NodeId) -> Result<String, Stri
     let runs = world.machines[node].is_running();
     match deed {
         Deed::Kill | Deed::PowerOff | Deed::Pause if !runs => return Err(format!("n{node} is down")),
-        Deed::Start if runs => return Err(format!("n{node} runs")),
+        Deed::Start if runs => return Err(format!("n{node} is already running")),
         _ => {}
     }
     Ok(match deed {
@@ -235,7 +247,7 @@ fn deed_done(world: &mut World, deed: Deed, node: NodeId) -> Result<String, Stri
         Deed::PowerOff => {
             world.lose_power(node);
             world.machines[node].held_down = true;
-            format!("n{node} loses its power")
+            format!("n{node} loses power")
         }
         Deed::Start => {
             world.machines[node].held_down = false;
@@ -244,19 +256,19 @@ fn deed_done(world: &mut World, deed: Deed, node: NodeId) -> Result<String, Stri
         }
         Deed::Pause => {
             world.pause(node, crate::clock::Time(u64::MAX));
-            format!("n{node} stands still")
+            format!("n{node} is paused")
         }
         Deed::Resume => {
             world.wake_up(node);
-            format!("n{node} goes on")
+            format!("n{node} resumes")
         }
         Deed::CutOff => {
             world.cut_off_by_hand(node);
-            format!("n{node} is cut off from the other machines")
+            format!("n{node} is partitioned from the other nodes")
         }
         Deed::Reconnect => {
             world.reconnect_by_hand(node);
-            format!("n{node} is connected again")
+            format!("n{node} is reconnected")
         }
         Deed::FillDisk => {
             world.machines[node].disk.limit_space(None, Some(0));
@@ -264,28 +276,24 @@ fn deed_done(world: &mut World, deed: Deed, node: NodeId) -> Result<String, Stri
         }
         Deed::FreeDisk => {
             world.machines[node].disk.limit_space(None, None);
-            format!("the disk of n{node} has room again")
+            format!("the disk of n{node} has free space again")
         }
     })
 }
 
-fn message_hit(world: &mut World, hold: Hold, name: &PacketName) -> Result<String, String> {
-    let said = super::state::message_text(world, name).ok_or("it is not under way any more")?;
+fn message_hit(world: &mut World, tape: &Tape, hold: Hold, name: &PacketName) -> Result<String, String> {
+    let said = super::state::message_text(world, tape, name).ok_or("the message is no longer in flight")?;
     let is_done = match hold {
         Hold::Lose => world.lose_by_hand(name),
         Hold::Hold => world.hold_by_hand(name),
         Hold::Release => world.release_by_hand(name),
     };
     let word = match hold {
-        Hold::Lose => "is lost",
-        Hold::Hold => "is held back",
-        Hold::Release => "goes on",
+        Hold::Lose => "dropped",
+        Hold::Hold => "held",
+        Hold::Release => "released",
     };
-    if is_done {
-        Ok(format!("\u{201c}{said}\u{201d} {word}"))
-    } else {
-        Err("it is not under way any more".to_owned())
-    }
+    if is_done { Ok(format!("{said} {word}")) } else { Err("the message is no longer in flight".to_owned()) }
 }
 
 #[cfg(test)]

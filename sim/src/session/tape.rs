@@ -11,10 +11,11 @@ use klamm_core::sorted::SortedMap;
 use klamm_wire::messages::Request;
 
 use super::sight;
+use super::story::{Story, host_name};
 use super::strike::Strike;
 use crate::clients::record::{RecordId, decode};
 use crate::clock::Time;
-use crate::network::{Direction, NodeId, Packet};
+use crate::network::{Direction, Host, NodeId, Packet};
 use crate::replicas::Entry;
 use crate::trace::{Detail, Line, Trace};
 use crate::world::World;
@@ -99,6 +100,12 @@ pub(crate) struct Tape {
     pub(crate) remarks: Vec<Remark>,
     contents: SortedMap<u32, Content>,
     labels: SortedMap<RecordId, String>,
+    /// The named records, in the order in which they were named.
+    pub(super) named: Vec<RecordId>,
+    /// The manual actions in words.
+    pub(super) actions: Vec<String>,
+    /// The steps with captions, if the page shows this run.
+    pub(super) story: Option<Story>,
     /// What the world looked like.
     look: u64,
     /// Messages that say something, sent or arrived.
@@ -133,6 +140,9 @@ impl Tape {
             remarks: Vec::new(),
             contents: SortedMap::new(),
             labels: SortedMap::new(),
+            named: Vec::new(),
+            actions: Vec::new(),
+            story: None,
             look: 0,
             messages: 0,
         }
@@ -177,6 +187,36 @@ impl Tape {
         self.labels.get(&id).cloned().unwrap_or_else(|| format!("{}.{}", id.producer, id.number))
     }
 
+    /// Whether the script or a manual action has named a record.
+    pub(super) fn has_label(&self, id: RecordId) -> bool {
+        self.labels.contains_key(&id)
+    }
+
+    /// The names of the first records of a batch, as its cells show them.
+    pub(super) fn names(&self, crc: u32) -> Vec<String> {
+        self.content(crc).map(|content| super::state::names(self, content)).unwrap_or_default()
+    }
+
+    /// The named records of a batch, for captions. Random runs have none.
+    pub(super) fn script_names(&self, crc: u32) -> Vec<String> {
+        match self.content(crc).filter(|_| !self.labels.is_empty()) {
+            Some(Content::Records(ids)) => ids.iter().filter_map(|id| self.labels.get(id).cloned()).collect(),
+            Some(Content::Marker { is_commit: true }) => vec!["the commit marker".to_owned()],
+            Some(Content::Marker { is_commit: false }) => vec!["the abort marker".to_owned()],
+            None => Vec::new(),
+        }
+    }
+
+    /// A sentence with the names of records instead of their ids.
+    pub(super) fn with_names(&self, sentence: &str) -> String {
+        self.labels.iter().fold(sentence.to_owned(), |text, (id, label)| text.replace(&id.to_string(), label))
+    }
+
+    /// The story of a tape that a session has recorded.
+    pub(super) fn story(&self) -> &Story {
+        self.story.as_ref().expect("every tape of a session has one")
+    }
+
     /// Names a record that was sent by hand: a capital letter that is free.
     pub(super) fn name_by_hand(&mut self, id: RecordId) -> String {
         let is_free = |label: &String| !self.labels.values().any(|known| known == label);
@@ -186,6 +226,7 @@ impl Tape {
         };
         let label = (0..).flat_map(round).find(is_free).expect("there is always another number");
         self.labels.insert(id, label.clone());
+        self.named.push(id);
         label
     }
 
@@ -196,6 +237,40 @@ impl Tape {
             && let Some(content) = content_of(batch)
         {
             self.contents.insert(crc, content);
+        }
+    }
+
+    /// Takes the new lines of the trace. Lines about dropped or held messages name clients as the picture does.
+    fn take_lines(world: &mut World) -> Vec<Line> {
+        let mut lines: Vec<Line> = world.trace.iter_mut().flat_map(Trace::take_lines).collect();
+        let is_about_message = |line: &&mut Line| {
+            line.text.starts_with("** ")
+                && [" is dropped", " is held back"].iter().any(|end| line.text.ends_with(end))
+        };
+        for line in lines.iter_mut().filter(is_about_message) {
+            let name = |word: &str| match word.strip_prefix('c').and_then(|number| number.parse().ok()) {
+                Some(client) => host_name(world, Host::Client(client)),
+                None => word.to_owned(),
+            };
+            line.text = line.text.split(' ').map(name).collect::<Vec<_>>().join(" ");
+        }
+        lines
+    }
+
+    /// Gives the story access to the rest of the tape.
+    pub(super) fn with_story(&mut self, act: impl FnOnce(&mut Story, &Self)) {
+        if let Some(mut story) = self.story.take() {
+            act(&mut story, self);
+            self.story = Some(story);
+        }
+    }
+
+    /// Adds steps for the changes so far, before the script or a manual action changes more.
+    fn look_between(&mut self, world: &mut World) {
+        if self.story.is_some() {
+            let lines = Self::take_lines(world);
+            self.with_story(|story, tape| story.observe(world, tape, &lines, true));
+            self.note(world.events(), lines.into_iter());
         }
     }
 
@@ -213,10 +288,12 @@ impl Tape {
     /// Looks at what the last event has changed.
     fn look_at(&mut self, world: &mut World) {
         let event = world.events();
-        if let Some(trace) = &mut world.trace {
-            self.note(event, trace.take_lines());
+        let lines = Self::take_lines(world);
+        let look = sight::look_of(world, self.messages + lines.len() as u64);
+        if self.story.as_ref().is_some_and(|story| look != self.look || story.has_new_metadata(world)) {
+            self.with_story(|story, tape| story.observe(world, tape, &lines, false));
         }
-        let look = sight::look_of(world, self.messages);
+        self.note(event, lines.into_iter());
         if look != self.look || self.sights.is_empty() {
             self.look = look;
             let time = world.now();
@@ -274,9 +351,18 @@ impl World {
 
     /// Whoever plays this world has done something to it, or is about to, that is no event.
     pub(crate) fn touch(&mut self) {
-        if let Some(tape) = &mut self.tape.0 {
-            tape.is_touched = true;
-        }
+        let Some(mut tape) = self.tape.0.take() else { return };
+        tape.is_touched = true;
+        tape.look_between(self);
+        self.tape.0 = Some(tape);
+    }
+
+    /// The cluster is ready, and the script is about to begin.
+    pub(crate) fn tape_start(&mut self) {
+        let Some(mut tape) = self.tape.0.take() else { return };
+        tape.look_between(self);
+        tape.with_story(|story, tape| story.start(self, tape));
+        self.tape.0 = Some(tape);
     }
 
     /// The next event is about to happen.
@@ -284,6 +370,7 @@ impl World {
         let Some(mut tape) = self.tape.0.take() else { return };
         while tape.strikes.front().is_some_and(|(when, _)| tape.is_due(when, self)) {
             let (_, strike) = tape.strikes.pop_front().expect("just looked at");
+            tape.look_between(self);
             strike.hit(self, &mut tape);
             tape.struck.push((self.events(), strike));
             tape.is_touched = true;
@@ -322,7 +409,10 @@ impl World {
     /// The script calls these records so.
     pub(crate) fn label_records<'a>(&mut self, labels: impl Iterator<Item = (&'a String, &'a RecordId)>) {
         if let Some(tape) = &mut self.tape.0 {
-            tape.labels.extend(labels.map(|(label, id)| (*id, label.clone())));
+            for (label, id) in labels {
+                tape.labels.insert(*id, label.clone());
+                tape.named.push(*id);
+            }
         }
     }
 

@@ -117,7 +117,7 @@ fn whatever_is_done_by_hand_is_healed() {
     }
     let done = session.remarks(0).iter().filter(|remark| remark.text.starts_with("** n")).count();
     assert_eq!(done, 7, "all but what is done to a disk and by a client");
-    assert!(!session.remarks(0).iter().any(|remark| remark.text.contains("nothing came of")));
+    assert!(!session.remarks(0).iter().any(|remark| remark.text.contains("No effect")));
 }
 
 /// Goal: a historic bug is named in one sentence, and what it does not need is left out.

@@ -1,7 +1,9 @@
 //! One world of a session: what was played, and the event at which somebody looks at it.
 
 use super::plot::{Plot, Subject};
+use super::scene::Scene;
 use super::state::State;
+use super::story::{Step, Story};
 use super::strike::Strike;
 use super::tape::{Remark, Sight, Tape};
 use crate::checkers::Violation;
@@ -34,6 +36,8 @@ pub(super) struct Played {
     near: Vec<World>,
     end: u64,
     pub(super) failure: Option<Violation>,
+    /// The outcome, as the page shows it.
+    pub(super) verdict: serde_json::Value,
 }
 
 /// A cluster to which nothing happens by itself, as a scenario.
@@ -41,9 +45,9 @@ fn cluster(machines: usize) -> String {
     let names = (0..machines).map(|node| format!("n{node}")).collect::<Vec<_>>().join(" ");
     let min_isr = machines.div_ceil(2);
     format!(
-        "title    A cluster of your own\n\
-         teaches  Nothing happens here but what you do: let clients send and read, and break what you like. After {CLUSTER_SECONDS} seconds \
-         everything is healed, read back, and compared with what clients were told.\n\n\
+        "title    Sandbox cluster\n\
+         teaches  Send and read records, and click a node or a message to inject a fault. After {CLUSTER_SECONDS} seconds, \
+         all faults are healed and the logs are compared with the acknowledgements.\n\n\
          machines {names}\n\
          topic t on {names} with min.insync.replicas={min_isr}\n\
          producer careful to t-0 with acks=all\n\
@@ -58,8 +62,7 @@ impl Act {
     /// Reads what a plot names.
     pub(super) fn of(plot: &Plot) -> Result<Self, String> {
         let parse = |name: &str, text: &str| {
-            scenario::parse(name, "lab", text)
-                .map_err(|error| format!("the scenario cannot be read: line {error}"))
+            scenario::parse(name, "lab", text).map_err(|error| format!("invalid scenario: line {error}"))
         };
         let scenario = match &plot.subject {
             Subject::Cluster(machines) => parse("cluster", &cluster(*machines))?,
@@ -72,7 +75,7 @@ impl Act {
             Subject::Token(_) | Subject::Sealed(_) => {
                 let token = match &plot.subject {
                     Subject::Sealed(sealed) => super::seal::unseal(sealed)
-                        .ok_or("this run is sealed, and not whole: copy it again")?,
+                        .ok_or("the link to this run is incomplete: copy it again")?,
                     Subject::Token(token) => token.clone(),
                     _ => unreachable!("just looked at"),
                 };
@@ -86,15 +89,18 @@ impl Act {
 
 impl Played {
     pub(super) fn play(plot: &Plot, strikes: &[(u64, Strike)]) -> Result<Self, String> {
-        let tape = Tape::new(strikes);
-        let (mut world, failure) = match Act::of(plot)? {
+        let (act, mut tape) = (Act::of(plot)?, Tape::new(strikes));
+        tape.story = Some(Story::new(if let Act::Scenario(scenario) = &act { Some(scenario) } else { None }));
+        let (mut world, failure) = match act {
             Act::Scenario(scenario) => scenario::play_taped(&scenario, plot.seed, plot.flaw, tape),
             Act::Run(seed, options) => run::play_taped(seed, &options, tape),
         };
-        let tape = world.take_tape().expect("it was given one");
+        let mut tape = world.take_tape().expect("it was given one");
+        tape.with_story(|story, tape| story.finish(&world, tape, failure.is_some()));
+        let verdict = super::verdict::verdict(&world, &tape, failure.as_ref());
         let end = world.events();
         world.trace = None;
-        Ok(Self { tape, world, near: Vec::new(), end, failure })
+        Ok(Self { tape, world, near: Vec::new(), end, failure, verdict })
     }
 
     pub(super) fn at(&self) -> u64 {
@@ -131,6 +137,23 @@ impl Played {
 
     pub(super) fn state(&mut self) -> State {
         State::of(&mut self.world, &self.tape)
+    }
+
+    pub(super) fn scene(&mut self) -> Scene {
+        Scene::of(&mut self.world, &self.tape, self.tape.story())
+    }
+
+    pub(super) fn steps(&self) -> &[Step] {
+        &self.tape.story().steps
+    }
+
+    /// The events at which the start-up ends and the final audit begins.
+    pub(super) fn span(&self) -> (Option<u64>, Option<u64>) {
+        self.tape.story().span
+    }
+
+    pub(super) fn actions(&self) -> &[String] {
+        &self.tape.actions
     }
 
     /// The sight so many away from the present event.
