@@ -32,7 +32,7 @@ impl Labs {
         let Ok(mut lab) = lab.lock() else {
             // Something has failed in there: the next message begins with a new one.
             self.desks.lock().unwrap_or_else(PoisonError::into_inner).1.remove(&page);
-            return r#"{"error":"an internal check failed: load the page again"}"#.to_owned();
+            return r#"{"error":"an internal check failed: reload the page"}"#.to_owned();
         };
         lab.answer(message)
     }
@@ -63,8 +63,8 @@ mod tests {
         let ask = |page: &str, message: &str| labs.answer(page.to_owned(), message);
         assert!(ask("a", r#"{"do":"begin","plot":"cluster=1"}"#).contains("\"states\""));
         assert!(ask("a", r#"{"do":"go","sights":1}"#).contains("\"states\""));
-        assert!(ask("b", r#"{"do":"go","sights":1}"#).contains("begin something first"));
+        assert!(ask("b", r#"{"do":"go","sights":1}"#).contains("no run is open"));
         (0..LABS_MAX).for_each(|page| drop(ask(&page.to_string(), "{}")));
-        assert!(ask("a", r#"{"do":"go","sights":1}"#).contains("begin something first"));
+        assert!(ask("a", r#"{"do":"go","sights":1}"#).contains("no run is open"));
     }
 }

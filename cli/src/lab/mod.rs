@@ -32,20 +32,29 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' data:; \
                       form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 /// The modules of the page, by name.
-const MODULES: [(&str, &str); 8] = [
+const MODULES: [(&str, &str); 14] = [
+    ("actions.js", include_str!("page/actions.js")),
     ("exercise.js", include_str!("page/exercise.js")),
+    ("language.js", include_str!("page/language.js")),
+    ("logs.js", include_str!("page/logs.js")),
     ("main.js", include_str!("page/main.js")),
+    ("outcome.js", include_str!("page/outcome.js")),
     ("parts.js", include_str!("page/parts.js")),
     ("picture.js", include_str!("page/picture.js")),
     ("player.js", include_str!("page/player.js")),
+    ("present.js", include_str!("page/present.js")),
     ("story.js", include_str!("page/story.js")),
     ("talk.js", include_str!("page/talk.js")),
+    ("wires.js", include_str!("page/wires.js")),
     ("words.js", include_str!("page/words.js")),
 ];
 
 /// The style of reports and the console, and what only the lab has.
 fn style() -> String {
-    console::style() + include_str!("page/lab.css")
+    console::style()
+        + include_str!("page/lab.css")
+        + include_str!("page/picture.css")
+        + include_str!("page/present.css")
 }
 
 /// The simulator's module in a folder of static files.
@@ -65,11 +74,15 @@ pub(crate) fn files() -> Vec<(&'static str, String)> {
 }
 
 /// Everything that the page asks for. Worlds are shrunk on so many threads; exercises of a teacher's own stand beside the others.
-pub(crate) fn router(jobs: usize, own: Vec<Exercise>) -> Router {
+/// `start` is the query and fragment that the plain address leads to.
+pub(crate) fn router(jobs: usize, own: Vec<Exercise>, start: &str) -> Router {
+    let start = start.replace('&', "&amp;").replace('"', "&quot;");
+    let page =
+        include_str!("page/index.html").replacen("<body ", &format!("<body data-start=\"{start}\" "), 1);
     let labs = Arc::new(Labs::new(jobs, own));
     let asset = |kind: &'static str, text: &'static str| get(async move || ([(CONTENT_TYPE, kind)], text));
     let mut router = Router::new()
-        .route("/", asset(HTML, include_str!("page/index.html")))
+        .route("/", get(async move || ([(CONTENT_TYPE, HTML)], page)))
         .route("/lab.css", get(async || ([(CONTENT_TYPE, "text/css; charset=utf-8")], style())));
     for (name, text) in MODULES {
         router = router.route(&format!("/{name}"), asset(SCRIPT, text));
@@ -78,16 +91,18 @@ pub(crate) fn router(jobs: usize, own: Vec<Exercise>) -> Router {
         let labs = labs.clone();
         async move {
             if !is_own(&headers) || headers.get(CONTENT_TYPE).is_none_or(|kind| kind != "application/json") {
-                return (StatusCode::FORBIDDEN, "only pages that are served here may ask\n").into_response();
+                return (StatusCode::FORBIDDEN, "only the lab's own page may send requests\n")
+                    .into_response();
             }
             let page = given.into_iter().find_map(|(key, value)| (key == "page").then_some(value));
             let Some(page) = page.filter(|page| page.len() <= 64) else {
-                return (StatusCode::BAD_REQUEST, "which page asks? ?page=NAME says it\n").into_response();
+                return (StatusCode::BAD_REQUEST, "the query parameter page is missing or too long\n")
+                    .into_response();
             };
             match tokio::task::spawn_blocking(move || labs.answer(page, &message)).await {
                 Ok(answer) => ([(CONTENT_TYPE, "application/json")], answer).into_response(),
                 Err(_) => {
-                    let why = "an internal check failed: what stands in the terminal says where. Load the page again\n";
+                    let why = "an internal check failed: see the terminal for details, and reload the page\n";
                     (StatusCode::INTERNAL_SERVER_ERROR, why).into_response()
                 }
             }

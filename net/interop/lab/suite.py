@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import urllib.error
+import urllib.parse
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -23,16 +24,29 @@ DRIVER = os.environ["KLAMM_INTEROP_CHROMEDRIVER"]
 #: Text that would act if the page took it for more than text.
 MARKUP = "<img src=x onerror=document.title='broken'>"
 EVENT = "return Number(document.querySelector('#scrubber').value)"
-HASHES = "return [...document.querySelectorAll('.clock code')].map((hash) => hash.innerText)"
+HASHES = "return [...document.querySelectorAll('.clock code')].map((hash) => hash.title.match(/[0-9a-f]{32}/)[0])"
+#: WebDriver's codes of keys.
+RIGHT, LEFT, PAGE_UP, PAGE_DOWN, END, ESCAPE = "\ue014", "\ue012", "\ue00e", "\ue00f", "\ue010", "\ue00c"
 
 
 @contextlib.contextmanager
-def window(link, **options):
+def lab(*arguments):
+    """A running `klamm lab`, and the address that it prints."""
+    with subprocess.Popen([PROGRAM, "-o", "json", "lab", *arguments], stdout=subprocess.PIPE, text=True) as served:
+        try:
+            yield json.loads(served.stdout.readline())["address"]
+        finally:
+            served.terminate()
+
+
+@contextlib.contextmanager
+def window(link, query="", **options):
     """A browser that looks at a world."""
     browser = Browser(DRIVER, CHROMIUM, free_port(), **options)
     try:
-        browser.go(f"{ADDRESS}#{link}")
+        browser.go(f"{ADDRESS}{query}#{link}")
         until(lambda: browser.run(HASHES), "a world")
+        settle(browser)
         yield browser
         equal(browser.complaints(), [], "what the browser complains of")
     finally:
@@ -44,6 +58,31 @@ def moved(browser, act):
     before = browser.run(HASHES)
     act()
     return until(lambda: browser.run(HASHES) != before and browser.run(HASHES), "another state")
+
+
+def count(browser, selector):
+    """The number of elements that match."""
+    return browser.run(f"return document.querySelectorAll({json.dumps(selector)}).length")
+
+
+def settle(browser):
+    """Waits until the page has no request in flight."""
+    until(lambda: browser.run("return document.body.ariaBusy === null"), "the response")
+
+
+def press(browser, key):
+    """Presses a key, and returns the step counter of the presentation mode."""
+    actions = [{"type": "keyDown", "value": key}, {"type": "keyUp", "value": key}]
+    browser.window("POST", "/actions", {"actions": [{"type": "key", "id": "keys", "actions": actions}]})
+    settle(browser)
+    return browser.text("#counter")
+
+
+def go_to(browser, caption):
+    """Clicks the first event whose text contains this."""
+    find = f"[...document.querySelectorAll('.story button')].find((row) => row.textContent.includes({json.dumps(caption)}))"
+    until(lambda: browser.run(f"const row = {find}; row?.click(); return Boolean(row)"), f"the event {caption}")
+    settle(browser)
 
 
 @check("forwards-and-back")
@@ -67,12 +106,14 @@ def what_if():
     with window("cluster=3") as browser:
         until(lambda: browser.run(EVENT) > 0, "the cluster serves")
         moved(browser, lambda: browser.click(".clients li:nth-child(2) button"))
-        until(lambda: browser.run("return document.querySelector('.messages button') !== null"), "a message under way")
+        go_to(browser, "hasty sends A to n0")
         browser.click(".messages button")
+        true("From hasty to n0" in browser.text("#choice"), "the dialog names the client as the picture does")
         browser.click("#beside")
         browser.click("#choice [data-strike^=lose]")
         until(lambda: len(browser.run(HASHES)) == 2, "two worlds")
-        true("differ" in browser.text("#difference"), "it is said whether they differ")
+        equal(browser.text(".world:nth-child(2) h2"), "Branch: hasty sends A; Produce request A from hasty to n0 dropped", "the branch's title")
+        true("n0 appends A" in browser.text("#difference"), "the first visible difference is named")
         browser.run("history.back()")
         until(lambda: len(browser.run(HASHES)) == 1, "the browser's way back undoes it")
 
@@ -84,7 +125,7 @@ def kill_a_machine():
         until(lambda: browser.run(EVENT) > 0, "the cluster serves")
         browser.click(".machines li:nth-child(1) button")
         moved(browser, lambda: browser.click("#choice [data-strike='kill n0']"))
-        true("is down" in browser.text(".machines li:nth-child(1)"), "the machine is down")
+        true("down" in browser.text(".machines li:nth-child(1)"), "the machine is down")
         before = browser.run(EVENT)
         browser.click("#play")
         until(lambda: browser.run(EVENT) > before + 5, "it plays")
@@ -95,12 +136,91 @@ def kill_a_machine():
 def broken_promise():
     """A historic bug is named in a sentence, and a button makes the run smaller."""
     with window("scenario=fsync-and-power&flaw=ack-before-fsync") as browser:
-        true("An acknowledged record is lost" in browser.text("#verdict"), "the promise is named")
+        true("An acknowledged record is lost" in browser.text("#verdict .violation"), "the guarantee is named")
         lines = "return document.querySelector('#text').value.split('\\n').length"
         before = browser.run(lines)
         browser.click("#shrink")
         until(lambda: browser.run(lines) < before, "a smaller scenario", 60)
         true("An acknowledged record is lost" in browser.text("#verdict"), "it breaks the same promise")
+
+
+@check("picture", limit=90)
+def picture():
+    """Partitions, unsynced, lost and truncated records are drawn, and the three verdicts differ in colour and in words."""
+    verdict = "const it = document.querySelector('#verdict .outcome'); return [getComputedStyle(it).backgroundColor, it.firstChild.innerText]"
+    with window("scenario=acks-one") as browser:
+        true("b and c. acks=1 allows this" in browser.text("#verdict .allowed"), "the verdict names the records and the setting")
+        verdicts = [browser.run(verdict)]
+        equal((count(browser, ".link"), count(browser, ".link.faulty")), (3, 0), "links at the start")
+        go_to(browser, "Network partition")
+        equal(browser.run("return [...document.querySelectorAll('.link.faulty')].map((link) => link.dataset.link)"), ["n0 n1", "n0 n2"], "broken links")
+        true("partitioned" in browser.text(".faults"), "a broken link has a label")
+        go_to(browser, "n0 appends b and c")
+        equal(count(browser, ".machines .watermark ~ .cell.unsynced"), 2, "unsynced records after the high watermark")
+        go_to(browser, "are lost")
+        equal(count(browser, "[data-host=n0] .cell.lost"), 2, "lost records in the old leader's log")
+        true("{n1, n2}" in browser.text(".partitions"), "the ISR is listed")
+        go_to(browser, "n0 truncates")
+        equal(count(browser, "[data-host=n0] .gone .cell"), 2, "truncated records")
+        true("is loaded" not in browser.text(".story"), "the start-up is not listed by default")
+        browser.click("#trace")
+        true("final audit" in browser.text(".story") and " { " not in browser.text(".story"), "the full trace is in sentences")
+        for link, kind in [("scenario=acks-all", "safe"), ("scenario=fsync-and-power&flaw=ack-before-fsync", "violation")]:
+            browser.go(f"{ADDRESS}#{link}")
+            until(lambda: count(browser, f"#verdict .{kind}"), f"the verdict {kind}")
+            verdicts.append(browser.run(verdict))
+        equal([len(set(part)) for part in zip(*verdicts)], [3, 3], "different colours and labels")
+        browser.go(f"{ADDRESS}#scenario=acks-zero")
+        until(lambda: "acks=0 allows this" in browser.text("#verdict"), "the verdict of acks=0")
+        go_to(browser, "p sends b")
+        true("no acknowledgement requested" in browser.text(".clients"), "a producer with acks=0 receives no response")
+
+
+@check("presentation", limit=180)
+def presentation():
+    """Every step of a lesson has a caption and fits 1280 x 720, and a clicker's keys move between the steps."""
+    overflow = ("const parts = [document.documentElement, ...document.querySelectorAll('main, .picture, .caption, #legend')];"
+                "return parts.filter((part) => part.scrollHeight > part.clientHeight + 1 || part.scrollWidth > part.clientWidth + 1).length")
+    with window("scenario=acks-one", query="?present") as browser:
+        size = {"width": 1280, "height": 720, "deviceScaleFactor": 1, "mobile": False}
+        browser.window("POST", "/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride", "params": size})
+        steps = int(browser.text("#counter").split("/")[1])
+        for key, step in [(RIGHT, 2), (PAGE_DOWN, 3), (" ", 4), (LEFT, 3), (PAGE_UP, 2), (PAGE_UP, 1), (PAGE_UP, 1)]:
+            equal(press(browser, key), f"{step} / {steps}", "the step")
+        for step in range(1, steps):
+            true(browser.text(".caption").strip() and not count(browser, ".caption .outcome"), f"step {step} has a caption and no verdict")
+            equal(browser.run(overflow), 0, f"parts that do not fit in step {step}")
+            press(browser, RIGHT)
+        true("Data lost" in browser.text(".caption .allowed"), "the last step is the verdict")
+        true(browser.run("return document.querySelector('.machines .cell').offsetHeight") >= 48, "records are large")
+        press(browser, ESCAPE)
+        equal((count(browser, ".presenting"), browser.run("return location.search")), (0, ""), "Esc exits")
+        browser.click("#present")
+        equal((count(browser, ".presenting"), browser.run("return location.search")), (1, "?present"), "the button enters")
+        # Six clients and two partitions.
+        browser.go(f"{ADDRESS}?present#scenario=rebalance")
+        until(lambda: count(browser, ".partitions li") == 2, "another lesson")
+        press(browser, END)
+        equal(browser.run(overflow), 0, "parts of a large picture that do not fit")
+
+
+@check("plain-address")
+def plain_address():
+    """The address without a fragment opens what the command line asked for."""
+    with window("cluster=1") as browser:
+        for arguments, selector in [(["--exercise", "01-order"], "#predict"), (["--play", "acks-one", "--present"], ".presenting .machines")]:
+            with lab("--port", str(free_port()), *arguments) as address:
+                browser.go(address.split("#")[0].split("?")[0])
+                until(lambda: count(browser, selector) and count(browser, ".machines"), f"the page of {arguments}")
+                settle(browser)
+
+
+@check("default-port")
+def default_port():
+    """Without --port, the lab uses no port of `klamm serve --nodes 9`, and a second lab also starts."""
+    with lab() as first, lab() as second:
+        ports = {urllib.parse.urlsplit(address).port for address in (first, second)}
+    equal(len(ports - {*range(9092, 9110), *range(9404, 9413)}), 2, "ports that the broker does not use")
 
 
 @check("every-shape")
@@ -136,14 +256,7 @@ def solution(name):
 
 def do_by_hand(browser, moment, deed):
     """Goes to a moment of the script, clicks a machine, and does something to it."""
-    there = f"return [...document.querySelectorAll('.story .step button')].findIndex(line => line.innerText.endsWith('moment {moment}')) + 1"
-    line = until(lambda: browser.run(there), f"the moment {moment}")
-    item = browser.run(f"const all = [...document.querySelectorAll('.story li')]; return all.indexOf("
-                       f"document.querySelectorAll('.story .step')[{line - 1}]) + 1")
-    browser.click(f".story li:nth-child({item}) button")
-    # Several lines may be told at one event: the last of them is marked.
-    until(lambda: browser.run("return [...document.querySelectorAll('.story li')].findIndex(line => line.ariaCurrent) + 1") >= item, "to be there")
-    until(lambda: browser.run("return document.body.ariaBusy === null"), "an answer")
+    go_to(browser, f"Moment \u201c{moment}\u201d")
     # What is clicked must not lie below the controls, which stay at the top.
     browser.run("document.querySelector('.machines').scrollIntoView({ block: 'center' })")
     browser.click(f".machines li:nth-child({int(deed.split()[1][1:]) + 1}) button")
@@ -157,7 +270,8 @@ def exercise():
     try:
         browser.go(f"{ADDRESS}#exercise=04-acks")
         until(lambda: browser.run("return document.querySelector('#predict') !== null"), "the questions")
-        equal(browser.run("return document.querySelector('#stage').hidden"), True, "the run is hidden")
+        until(lambda: count(browser, ".machines > li") == 3, "the initial state")
+        equal([count(browser, part) for part in (".story", ".outcome", ".machines .cell")], [0, 0, 0], "parts that would reveal the run")
         browser.click("#predict")
         until(lambda: "Give an answer first" in browser.text("#exercise"), "to be asked for answers")
         answers = solution("04-acks")
@@ -167,15 +281,18 @@ def exercise():
                 browser.click(f"[name={name}][value='{answer}']") if is_choice else browser.type(f"[name={name}]", answer)
         browser.click("#predict")
         until(lambda: browser.run(HASHES), "the run", 30)
-        true("The run says" in browser.text("#exercise"), "what was right")
+        true("Answer:" in browser.text("#exercise"), "what was right")
         for name, deeds in answers.items():
             if isinstance(deeds, list):
-                before = browser.run(HASHES)
+                browser.run("document.querySelector('.story').remove()")
                 browser.click(f"#item-{name} .begin")
-                until(lambda: browser.run(HASHES) != before, "the world of the task", 30)
+                until(lambda: "Initial state" in browser.text(".story [aria-current]"), "the run of the task", 30)
                 for moment, deed in deeds:
                     do_by_hand(browser, moment, deed)
-                until(lambda: "Reached." in browser.text(f"#item-{name}"), f"the task {name}", 30)
+                # Both are read at once, so the result does not depend on how fast the page plays forward.
+                both = (f"return document.querySelector('#item-{name}').innerText.includes('Goal reached.') "
+                        "&& [document.querySelector('.partitions').innerText]")
+                true("Lost" in until(lambda: browser.run(both), f"the task {name}", 60)[0], "the picture shows the loss with the verdict")
         until(lambda: browser.text(".points").startswith("All "), "all points", 5)
         equal(browser.complaints(), [], "what the browser complains of")
     finally:
@@ -201,9 +318,5 @@ def strangers():
 
 
 if __name__ == "__main__":
-    with subprocess.Popen([PROGRAM, "-o", "json", "lab", "--port", "0"], stdout=subprocess.PIPE, text=True) as served:
-        ADDRESS = json.loads(served.stdout.readline())["address"]
-        try:
-            main("chromium", subprocess.run([CHROMIUM, "--version"], capture_output=True, text=True, check=True).stdout.split()[1])
-        finally:
-            served.terminate()
+    with lab("--port", str(free_port())) as ADDRESS:
+        main("chromium", subprocess.run([CHROMIUM, "--version"], capture_output=True, text=True, check=True).stdout.split()[1])

@@ -17,9 +17,9 @@ const BUILD: &str = "cargo build --release -p klamm-sim-wasm --target wasm32-unk
 /// Writes the page into a folder, with the simulator as a WebAssembly module.
 #[derive(Debug, Args)]
 pub(super) struct Export {
-    /// The folder; it is made if it is not there
+    /// Output folder; created if missing
     directory: PathBuf,
-    /// The simulator as a module, as `cargo build --release -p klamm-sim-wasm --target wasm32-unknown-unknown` makes it
+    /// The simulator's WebAssembly module, built by `cargo build --release -p klamm-sim-wasm --target wasm32-unknown-unknown`
     #[arg(long, value_name = "FILE", default_value = MODULE)]
     module: PathBuf,
 }
@@ -28,12 +28,11 @@ impl Export {
     pub(super) fn run(&self, context: &Context) -> Outcome {
         let module = fs::read(&self.module).map_err(|error| {
             let what = format!("cannot read the simulator's module {}", self.module.display());
-            Failure::new(Exit::Usage, what, error)
-                .next(format!("in Klamm's repository, this makes it: {BUILD}"))
+            Failure::new(Exit::Usage, what, error).next(format!("build it in Klamm's repository: {BUILD}"))
         })?;
         if !module.starts_with(b"\0asm") {
             let what = format!("cannot use {}", self.module.display());
-            return Err(Failure::new(Exit::Usage, what, "it is no WebAssembly module").next(BUILD));
+            return Err(Failure::new(Exit::Usage, what, "it is not a WebAssembly module").next(BUILD));
         }
         let cannot = |path: &Path, error| {
             Failure::new(Exit::Failure, format!("cannot write {}", path.display()), error)
@@ -49,7 +48,7 @@ impl Export {
             serde_json::json!({ "directory": directory }).to_string()
         } else {
             format!(
-                "The lab is in {directory}. Any web server can host it; browsers open no modules from a disk."
+                "The lab is in {directory}. Serve it with any web server: browsers do not load modules from file:// addresses."
             )
         });
         Ok(())

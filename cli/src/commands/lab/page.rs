@@ -18,24 +18,30 @@ use crate::lab;
 use crate::render::print_line;
 use crate::text;
 
+/// Below the HTTP ports of `klamm serve`, which count up from 9404 with each node.
+const DEFAULT_PORT: u16 = 9400;
+
 /// The page, as `klamm lab` opens it.
 #[derive(Debug, Args)]
 pub(super) struct Page {
-    /// The port on this machine; 0 lets the system choose one
-    #[arg(long, default_value_t = 9405)]
-    port: u16,
-    /// What is played at first: the name of a scenario, or a file (a scenario, or a saved session)
+    /// Port on 127.0.0.1; 0 selects a free one [default: 9400, or a free port if that is in use]
+    #[arg(long)]
+    port: Option<u16>,
+    /// Scenario to open: a built-in name, a scenario file, or a saved session
     #[arg(long, value_name = "NAME|FILE")]
     play: Option<String>,
-    /// An exercise, by its name or as a folder of your own; klamm lab list names them
+    /// Exercise to open: a name from `klamm lab list`, or a folder
     #[arg(long, value_name = "NAME|FOLDER", conflicts_with = "play")]
     exercise: Option<String>,
-    /// Draws latencies and whatever else is left open
+    /// Random seed for latencies and other unspecified values
     #[arg(long, default_value_t = 1, requires = "play")]
     seed: u64,
-    /// A historic bug that is put back, by its name
+    /// Historic bug to inject, by name
     #[arg(long, value_name = "SLUG", value_parser = flaw, requires = "play")]
     flaw: Option<Flaw>,
+    /// Opens the presentation mode, for a projector
+    #[arg(long, conflicts_with = "exercise")]
+    present: bool,
 }
 
 impl Page {
@@ -52,17 +58,18 @@ impl Page {
             Some(exercise) => format!("#exercise={}", exercise.name),
             None => self.link()?,
         };
+        let link = if self.present { format!("?present{link}") } else { link };
         let own = Vec::from_iter(own);
         let runtime =
             Runtime::new().map_err(|error| Failure::new(Exit::Failure, "cannot start threads", error))?;
         runtime.block_on(async {
-            let pages = LocalPages::bind(self.port).await.map_err(|error| self.taken(&error))?;
+            let pages = self.bind().await?;
             let address = format!("http://{}/{link}", pages.address);
             if context.is_json() {
                 print_line(&serde_json::json!({ "address": address }).to_string());
             } else {
                 print_line(&format!(
-                    "The lab is at {address}\nOnly this machine reaches it. Ctrl-C ends it."
+                    "The lab is at {address}\nIt is reachable only from this machine. Press Ctrl-C to stop it."
                 ));
             }
             let mut signals = Signals::new()
@@ -70,7 +77,7 @@ impl Page {
             let (_serving, stopped) = watch::channel(());
             let jobs = std::thread::available_parallelism().map_or(1, usize::from);
             tokio::select! {
-                () = pages.serve(lab::router(jobs, own), stopped) => {}
+                () = pages.serve(lab::router(jobs, own, &link), stopped) => {}
                 () = signals.next() => {}
             }
             Ok(())
@@ -80,9 +87,20 @@ impl Page {
         Ok(())
     }
 
-    fn taken(&self, error: &io::Error) -> Failure {
-        let failure = Failure::new(Exit::Failure, format!("cannot open port {}", self.port), error);
-        failure.next("--port 0 takes a free one")
+    /// Opens the requested port. Only the default port is replaced by a free one when it is in use.
+    async fn bind(&self) -> Result<LocalPages, Failure> {
+        let port = self.port.unwrap_or(DEFAULT_PORT);
+        let bound = match LocalPages::bind(port).await {
+            Err(error) if self.port.is_none() && error.kind() == io::ErrorKind::AddrInUse => {
+                eprintln!("Port {port} is in use, so the lab uses a free port.");
+                LocalPages::bind(0).await
+            }
+            bound => bound,
+        };
+        bound.map_err(|error| {
+            Failure::new(Exit::Failure, format!("cannot open port {port}"), error)
+                .next("use --port 0 to select a free port")
+        })
     }
 
     /// What stands behind the address, so that the page begins with it.
@@ -107,7 +125,7 @@ impl Page {
         } else {
             klamm_sim::scenario::find(name).map_err(|why| {
                 Failure::new(Exit::Usage, what(), why)
-                    .next("klamm scenario list names them; a file is given by its path")
+                    .next("give a name from `klamm scenario list`, or the path of a file")
             })?;
             Plot::new(Subject::Scenario(name.clone()), self.seed)
         };

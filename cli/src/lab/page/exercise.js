@@ -1,17 +1,18 @@
 // An exercise beside the world: questions that are answered before the run can be seen, then tasks that are done in it by hand.
 
+import { language, showHeading } from "./language.js";
 import { byId, el } from "./parts.js";
 import { ask } from "./talk.js";
 import { inline, words } from "./words.js";
 
-/** @import { Everything } from "./talk.js" */
+/** @import { Everything, State, World } from "./talk.js" */
 
 /**
  * @typedef {{kind: "one" | "some" | "row" | "number", names: string[], none: string, example: string}} Form
  * @typedef {{id: string, points: number, task: boolean, world: string, moment: string | null, limits: string, heading: string, text: string,
  *   choices: [string, string][], hints: string[], form: Form | null}} Item
  * @typedef {{name: string, week: number, points: number, title: string, introduction: string, open: string | null, planted: boolean, program: string | null, items: Item[],
- *   worlds: {name: string, title: string, text: string, script: string}[]}} Told
+ *   language?: string, worlds: {name: string, title: string, text: string, script: string, start?: string, captions?: Record<string, string>}[]}} Told
  * @typedef {{id: string, points: number, of: number, reason: string | null, right: string, explanation: string}} Mark
  * @typedef {{answers: Record<string, string>, predicted: boolean}} Kept
  * @typedef {{section: HTMLElement, problem: HTMLElement, result: HTMLElement}} Place
@@ -24,11 +25,13 @@ export class Exercise {
   /**
    * @param {string} name
    * @param {(plot: string, moment: string | null) => void} open Shows a world.
+   * @param {(plot: string, title: string, language: string) => void} preview Shows only the initial state of one.
    * @param {(error: unknown) => void} fail
    */
-  constructor(name, open, fail) {
+  constructor(name, open, preview, fail) {
     this.name = name;
     this.open = open;
+    this.preview = preview;
     this.fail = fail;
     this.element = byId("exercise", HTMLElement);
     this.said = el("p", { class: "points", role: "status" });
@@ -46,6 +49,12 @@ export class Exercise {
     /** The task that is being done.
      * @type {Item | null} */
     this.task = null;
+    /** The question or task whose run is shown.
+     * @type {Item | null} */
+    this.current = null;
+    /** The task's verdict is still to come: the branch that decides it, and the user's actions there.
+     * @type {{world: number, actions: string} | null} */
+    this.pending = null;
     this.tasks = el("section", { hidden: true });
   }
 
@@ -56,7 +65,7 @@ export class Exercise {
    * @returns {Promise<T>}
    */
   ask(what, more = {}) {
-    return ask({ do: what, name: this.name, language: navigator.language, ...more });
+    return ask({ do: what, name: this.name, language, ...more });
   }
 
   /** Whether clients do what one wants. */
@@ -64,12 +73,35 @@ export class Exercise {
     return this.task !== null || Boolean(this.told?.open);
   }
 
+  /** The language of the exercise's text. */
+  get language() {
+    return this.told?.language ?? "en";
+  }
+
+  /** The description and the translated captions of the run that is shown. */
+  wording() {
+    const world = this.told?.worlds.find(({ name }) => name === this.current?.world);
+    return { language: this.language, text: world?.text ?? "", captions: world?.captions ?? {} };
+  }
+
+  /**
+   * Shows the initial state of a question's run, as long as the run itself is hidden.
+   * @param {Item | undefined} item
+   */
+  async showStart(item) {
+    const world = this.told?.worlds.find(({ name }) => name === item?.world);
+    if (!item || !world || this.kept.predicted || this.told?.open || this.current?.world === item.world) return;
+    this.current = item;
+    const plot = world.start ?? /** @type {{plot: string}} */ (await this.ask("task", { id: item.id })).plot;
+    this.preview(plot, world.title, this.language);
+  }
+
   async begin() {
     const told = /** @type {Told} */ (await this.ask("exercise"));
     this.told = told;
-    document.title = `${told.title} · Klamm`;
-    byId("title", HTMLHeadingElement).textContent = told.title;
-    byId("lead", HTMLParagraphElement).textContent = `Week ${told.week}, ${told.points} points. First answer, then see whether the run agrees.`;
+    const advice = told.open ? "" : " Answer the questions first, then watch the run.";
+    showHeading(told.title, `Week ${told.week}, ${told.points} points.${advice}`, [this.language, "en"]);
+    this.element.lang = this.language;
     const questions = told.items.filter((item) => !item.task);
     const tasks = told.items.filter((item) => item.task);
     // Each story stands before the first question about it.
@@ -77,18 +109,19 @@ export class Exercise {
     const form = el("form", { novalidate: true }, ...questions.flatMap((item) => {
       const world = first.get(item);
       const place = this.place(item, this.field(item));
+      for (const event of ["focusin", "pointerenter"]) place.addEventListener(event, () => this.showStart(item).catch(this.fail));
       return world ? [el("details", { open: true }, el("summary", {}, world.title), el("p", {}, world.text),
         el("pre", { tabindex: "0", "aria-label": `The script: ${world.title}` }, world.script)), place] : [place];
     }),
-      questions.length > 0 ? el("button", { id: "predict" }, told.open ? "These are my answers" : "These are my answers: show the run") : "");
+      questions.length > 0 ? el("button", { id: "predict" }, told.open ? "Submit answers" : "Submit answers and show the run") : "");
     form.addEventListener("submit", (event) => { event.preventDefault(); this.predict(form).catch(this.fail); });
-    this.tasks.append(...(tasks.length > 0 ? [el("h2", {}, "By hand")] : []), ...tasks.map((item) => this.place(item, this.beginner(item))));
+    this.tasks.append(...(tasks.length > 0 ? [el("h2", {}, "Tasks")] : []), ...tasks.map((item) => this.place(item, this.beginner(item))));
     this.element.replaceChildren(...words(told.introduction),
-      form, this.tasks, ...(told.program ? [el("h2", {}, "Your own code"), el("p", {}, "In a terminal, test a program that does this:"),
+      form, this.tasks, ...(told.program ? [el("h2", {}, "Programming task"), el("p", {}, "Test your program in a terminal:"),
         el("pre", { tabindex: "0" }, `klamm lab test ${this.name} -- ./my-node`)] : []), this.said, el("p", { class: "hand-in" },
-        el("button", { type: "button", id: "hand-in", onclick: () => this.handIn().catch(this.fail) }, "Save the answers as a file"), " ",
-        el("label", {}, "Open such a file ", this.opener()), " ",
-        el("button", { type: "button", class: "plain", onclick: () => { this.keep({ answers: {}, predicted: false }); location.reload(); } }, "Begin anew")));
+        el("button", { type: "button", id: "hand-in", onclick: () => this.handIn().catch(this.fail) }, "Save answers as a file"), " ",
+        el("label", {}, "Open saved answers ", this.opener()), " ",
+        el("button", { type: "button", class: "plain", onclick: () => { this.keep({ answers: {}, predicted: false }); location.reload(); } }, "Start over")));
     this.element.hidden = false;
     try {
       const kept = JSON.parse(localStorage.getItem(`klamm-exercise-${this.name}`) ?? "null");
@@ -96,10 +129,11 @@ export class Exercise {
     } catch { /* What is kept there is only for comfort. */ }
     this.fillIn(form);
     if (told.open) {
-      byId("lead", HTMLParagraphElement).textContent = `Week ${told.week}, ${told.points} points.`;
+      this.current = told.items[0];
       this.tasks.hidden = false;
       this.open(told.open, null);
     }
+    await this.showStart(told.items[0]);
     document.body.classList.toggle("planted", told.planted);
     if (told.planted) return;
     if (this.kept.predicted || questions.length === 0) await this.predict(form);
@@ -128,8 +162,8 @@ export class Exercise {
       hints.append(...words(item.hints[shown]));
       shown += 1;
       if (shown === item.hints.length) hint.remove();
-      else hint.textContent = "Another hint";
-    } }, "A hint");
+      else hint.textContent = "Next hint";
+    } }, "Show a hint");
     const section = el("section", { class: "item", id: `item-${item.id}`, "aria-labelledby": `heading-${item.id}` },
       el("h3", { id: `heading-${item.id}`, tabindex: "-1" }, ...inline(item.heading || item.id), " ", el("small", {}, `${item.points} ${item.points === 1 ? "point" : "points"}`)),
       ...words(item.text), item.limits ? el("p", { class: "quiet" }, `Allowed: ${item.limits}.`) : "", inner, problem, hints,
@@ -156,14 +190,14 @@ export class Exercise {
     const list = `names-${item.id}`;
     const input = el("input", { name: item.id, autocomplete: "off", autocapitalize: "none", spellcheck: "false", "aria-label": label,
       ...(form.kind === "one" ? { list } : {}), ...(form.kind === "number" && !form.none ? { inputmode: "numeric" } : {}) });
-    const known = form.kind === "some" || form.kind === "row" ? ` There are ${form.names.join(", ")}.` : "";
+    const known = form.kind === "some" || form.kind === "row" ? ` Choose from: ${form.names.join(", ")}.` : "";
     return el("label", { class: "block" }, input, form.kind === "one" ? el("datalist", { id: list }, ...names.map((name) => el("option", { value: name }))) : "",
       el("span", { class: "quiet" }, `${form.example[0].toUpperCase()}${form.example.slice(1)}.${known}`));
   }
 
   /** @param {Item} item */
   beginner(item) {
-    return el("button", { type: "button", class: "begin", onclick: () => this.start(item).catch(this.fail) }, "Do it in this world");
+    return el("button", { type: "button", class: "begin", onclick: () => this.start(item).catch(this.fail) }, "Start the task");
   }
 
   /** @param {HTMLFormElement} form */
@@ -196,19 +230,22 @@ export class Exercise {
     }
     if (told.kept) {
       this.keep({ answers, predicted: false });
-      this.said.textContent = "Your answers are kept. Save them as a file and hand it in: who has planted the bug knows what is right.";
+      this.said.textContent = "Your answers are stored. Save them as a file and submit it: only your teacher can grade this exercise.";
       return;
     }
     this.keep({ answers, predicted: true });
     this.worlds = told.worlds ?? {};
-    for (const mark of told.marks ?? []) this.mark(mark, `The run says: ${mark.right}.`);
+    for (const mark of told.marks ?? []) this.mark(mark, `Answer: ${mark.right}.`);
     for (const field of form.elements) if (field instanceof HTMLInputElement) field.disabled = true;
     byId("exercise", HTMLElement).querySelector("#predict")?.remove();
     this.tasks.hidden = false;
     this.count();
     const [first] = this.element.querySelectorAll("form .item");
     const asked = this.told?.items.find((item) => first?.id === `item-${item.id}`);
-    if (!asked) return;
+    if (!asked) {
+      if (this.told) await this.start(this.told.items[0]);
+      return;
+    }
     this.show(asked);
     // The first thing to read is what was right.
     this.toText();
@@ -226,9 +263,9 @@ export class Exercise {
     const isRight = mark.points === item.points;
     place.section.classList.toggle("right", isRight);
     place.section.classList.toggle("not-right", !isRight);
-    place.result.replaceChildren(el("p", {}, el("strong", {}, isRight ? "✓ Right. " : "✗ Not so. "), sentence),
+    place.result.replaceChildren(el("p", {}, el("strong", {}, isRight ? "✓ Correct. " : "✗ Incorrect. "), sentence),
       ...words(mark.explanation ?? ""),
-      ...(item.task ? [] : [el("button", { type: "button", class: "plain show", onclick: () => this.show(item) }, item.moment ? "Show this moment" : "Show the end of this run")]));
+      ...(item.task ? [] : [el("button", { type: "button", class: "plain show", onclick: () => this.show(item) }, item.moment ? "Show this moment" : "Show the end of the run")]));
   }
 
   /** @param {Item} item */
@@ -243,9 +280,10 @@ export class Exercise {
    * @param {Item} item
    */
   now(item) {
+    this.current = item;
     for (const [id, { section }] of this.places) section.toggleAttribute("data-now", id === item.id);
     const stage = byId("stage", HTMLDivElement);
-    stage.hidden = false;
+    document.body.classList.toggle("tasking", item.task);
     if (getComputedStyle(stage).position === "static") stage.scrollIntoView();
   }
 
@@ -265,18 +303,33 @@ export class Exercise {
   }
 
   /**
-   * A world is shown, perhaps after something was done to it.
+   * A run was opened or changed. The task's verdict waits until the picture shows the outcome.
    * @param {Everything} answer
    */
-  seen(answer) {
-    const task = this.task;
-    if (!task) return;
-    const reached = answer.worlds.find((world) => world.goals[0] !== null && world.goals[0] !== undefined);
-    const strikes = (reached ?? answer.worlds[0]).strikes.map(([event, text]) => `${event} ${text}`).join("\n");
-    if (reached) this.judge(task, strikes).catch(this.fail);
-    else if (!this.points.get(task.id) && strikes) {
-      this.places.get(task.id)?.result.replaceChildren(el("p", { role: "status" }, "Not reached yet: nothing has come of it up to the end of the run."));
-    }
+  opened({ worlds }) {
+    const world = Math.max(0, worlds.findIndex(({ goals }) => typeof goals[0] === "number"));
+    const actions = worlds[world].strikes.map(([event, text]) => `${event} ${text}`).join("\n");
+    this.pending = this.task && actions ? { world, actions } : null;
+    if (!this.task || this.points.get(this.task.id)) return;
+    const place = this.places.get(this.task.id);
+    place?.section.classList.remove("not-right");
+    place?.result.replaceChildren(actions ? el("p", { role: "status" }, `Your actions: ${worlds[world].actions.join("; ")}. Play the run to see their effect.`) : "");
+  }
+
+  /**
+   * The picture shows these states. At the goal, or at the end of a run that misses it, the task is judged.
+   * @param {World[]} worlds
+   * @param {State[]} states
+   * @param {number[]} steps The current step of each branch.
+   */
+  shown(worlds, states, steps) {
+    if (!this.task || !this.pending) return;
+    const { world, actions } = this.pending;
+    const all = worlds[world].steps;
+    const goal = all.findIndex(({ kind }) => kind === "goal");
+    if (goal >= 0 ? steps[world] < goal : states[world].event < (worlds[world].goals[0] ?? all[all.length - 1].event)) return;
+    this.pending = null;
+    this.judge(this.task, actions).catch(this.fail);
   }
 
   /**
@@ -288,14 +341,14 @@ export class Exercise {
     const told = /** @type {{reached: boolean, reason: string | null, explanation: string | null}} */ (await this.ask("done", { id: item.id, answer }));
     if (!told.reached && this.points.get(item.id)) return;
     if (told.reached) this.keep({ ...this.kept, answers: { ...this.kept.answers, [item.id]: answer } });
-    this.mark({ id: item.id, points: told.reached ? item.points : 0, explanation: told.explanation }, told.reached ? "Reached." : `${told.reason}.`);
+    this.mark({ id: item.id, points: told.reached ? item.points : 0, explanation: told.explanation }, told.reached ? "Goal reached." : (told.reason ?? "").replace(/\.?$/, "."));
     this.count();
   }
 
   count() {
     const points = [...this.points.values()].reduce((sum, more) => sum + more, 0);
     const all = this.told?.points ?? 0;
-    this.said.textContent = points === all ? `All ${all} points: done.` : `${points} of ${all} points so far.`;
+    this.said.textContent = points === all ? `All ${all} points. The exercise is complete.` : `${points} of ${all} points so far.`;
   }
 
   async handIn() {
@@ -313,7 +366,7 @@ export class Exercise {
         const text = await input.files?.[0]?.text();
         if (text === undefined) return;
         const { name, answers } = /** @type {{name: string, answers: Record<string, string>}} */ (await this.ask("restore", { file: text }));
-        if (name !== this.name) throw new Error(`These are answers for ${name}`);
+        if (name !== this.name) throw new Error(`This file has the answers for another exercise, ${name}.`);
         this.keep({ answers, predicted: true });
         location.reload();
       } catch (error) { this.fail(error); }

@@ -1,42 +1,66 @@
-// The page: what is played, where one stands, and what one does to it. The address holds all of it behind its `#`.
+// The page: the run that is open, the position in it, and the user's actions. The address holds all of them after its `#`.
 
+import { dialog, offerActions } from "./actions.js";
 import { Exercise } from "./exercise.js";
-import { byId, el, seconds } from "./parts.js";
+import { language, offerLanguages, showHeading } from "./language.js";
+import { BRANCHES, drawDifference, drawVerdict, hasShownOutcome } from "./outcome.js";
+import { byId, el, fill, seconds } from "./parts.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
+import { drawCaption, fit, isPresenting, setPresenting, stopsOf, toggleFullScreen } from "./present.js";
 import { Story } from "./story.js";
 import { ask } from "./talk.js";
 
-/** @import { Difference, Everything, List, Machine, Present, State } from "./talk.js" */
-/** @import { Target } from "./picture.js" */
+/** @import { Everything, List, Present, State } from "./talk.js" */
+/** @import { Translations } from "./language.js" */
+/** @import { Stop, Wording } from "./present.js" */
+
+/** When the page plays forward to a task's goal: the milliseconds for each step, and the most steps that it shows. */
+const [TOUR_MS, TOUR_STEPS_MAX] = [800, 12];
 
 const [subject, flaw] = [byId("subject", HTMLSelectElement), byId("flaw", HTMLSelectElement)];
 const [seed, scrubber, speed] = [byId("seed", HTMLInputElement), byId("scrubber", HTMLInputElement), byId("speed", HTMLInputElement)];
-const [whole, play] = [byId("whole", HTMLInputElement), byId("play", HTMLButtonElement)];
+const [whole, trace, play] = [byId("whole", HTMLInputElement), byId("trace", HTMLInputElement), byId("play", HTMLButtonElement)];
 const [worlds, verdict, difference] = ["worlds", "verdict", "difference"].map((id) => byId(id, HTMLDivElement));
-const [dialog, notice, said] = [byId("choice", HTMLDialogElement), byId("notice", HTMLParagraphElement), byId("said", HTMLParagraphElement)];
+const [notice, said] = [byId("notice", HTMLParagraphElement), byId("said", HTMLParagraphElement)];
 
 /** @type {Everything | null} */
 let all = null;
 /** @type {State[]} */
 let states = [];
-/** @type {{picture: Picture, story: Story, clock: HTMLElement}[]} */
+/** @type {{picture: Picture, story: Story, clock: HTMLElement, caption: HTMLElement}[]} */
 let shown = [];
 let link = "";
-/** What is done here, if it is an exercise.
- * @type {Exercise | null} */
+/** @type {Stop[]} */
+let stops = [];
+/** The index of the current stop, and whether the position is exactly there or somewhere after it. */
+let [cursor, isAtStop] = [-1, false];
+/** @type {Wording} */
+let wording = { language: "en", text: "", captions: {} };
+/** @type {Translations} */
+let translations = { languages: [], language: "en", scenarios: {} };
+/** The timer that plays forward to a task's goal. */
+let tour = 0;
+/** @type {Exercise | null} */
 let exercise = null;
 
 const player = new Player(
   (next) => show(next),
-  (times) => times.forEach((ns, world) => shown[world]?.picture.moveTo(ns)),
+  (times) => times.forEach((ns, world) => shown[world]?.picture.wires.moveTo(ns)),
   (error) => {
     play.textContent = "▶ Play";
     if (error) fail(error);
-    // What was fetched ahead was not seen: one stands where one looks.
+    // The server is ahead by the states that were prefetched.
     else go({ event: states[0].event });
   },
 );
+
+/** Stops everything that moves by itself. */
+function pause() {
+  clearTimeout(tour);
+  tour = 0;
+  player.pause();
+}
 
 /** @param {unknown} error */
 function fail(error) {
@@ -45,7 +69,7 @@ function fail(error) {
 }
 
 /**
- * Asks one thing after the other, and says what goes wrong.
+ * Sends requests one after the other, and shows their errors.
  * @template T
  * @param {Record<string, unknown>} message
  * @param {(answer: T) => void} then
@@ -54,8 +78,7 @@ function request(message, then) {
   last = last.then(async () => {
     document.body.setAttribute("aria-busy", "true");
     try {
-      const answer = /** @type {T} */ (await ask({ ...message, whole: whole.checked }));
-      notice.hidden = true;
+      const answer = /** @type {T} */ (await ask({ ...message, whole: whole.checked, language }));
       then(answer);
     } catch (error) {
       fail(error);
@@ -63,21 +86,36 @@ function request(message, then) {
       document.body.removeAttribute("aria-busy");
     }
   });
+  notice.hidden = true;
 }
 /** @type {Promise<void>} */
 let last = Promise.resolve();
 
-/** @param {Record<string, unknown>} place */
-const go = (place) => request({ do: "go", ...place }, (/** @type {Present} */ answer) => {
-  show(answer.states);
+/**
+ * @param {Record<string, unknown>} place
+ * @param {Stop} [stop] The step that this place is.
+ * @param {() => void} [then]
+ */
+const go = (place, stop, then) => request({ do: "go", ...place }, (/** @type {Present} */ answer) => {
+  show(answer.states, stop);
   keepLink(answer.link, false);
-  // For those who listen: where one is, and what was told last.
-  const remark = shown[0].story.mark(states[0].event);
-  said.textContent = `${seconds(states[0].ns)}, event ${states[0].event}. ${remark ? remark.text : ""}`;
+  said.textContent = `${seconds(states[0].ns)}. ${shown[stop?.world ?? 0].caption.innerText}`;
+  then?.();
 });
 
 /**
- * The address leads here. What changes the world is a page of its own in the browser's history, so that "back" undoes it.
+ * @param {number} index
+ * @param {() => void} [then]
+ */
+function goToStop(index, then) {
+  if (stops.length === 0) return;
+  // Set before the response, so that no key press is lost.
+  [cursor, isAtStop] = [Math.max(0, Math.min(stops.length - 1, index)), true];
+  go({ step: stops[cursor].step, world: stops[cursor].world }, stops[cursor], then);
+}
+
+/**
+ * Puts the position into the address. An action gets its own entry in the browser's history, so that "back" undoes it.
  * @param {string} next
  * @param {boolean} isNew
  */
@@ -88,163 +126,171 @@ function keepLink(next, isNew) {
   else history.replaceState({ plot: next, task: exercise?.task?.id }, "", address);
 }
 
-/** @param {State[]} next */
-function show(next) {
+/**
+ * @param {State[]} next
+ * @param {Stop} [stop] The step that they show. Without one, each branch has the caption of its last step so far.
+ */
+function show(next, stop) {
+  if (!all) return;
+  const runs = all.worlds;
   states = next;
-  next.forEach((state, world) => {
-    const { picture, story, clock } = shown[world];
-    picture.show(state, next[1 - world], link.startsWith("cluster=") || Boolean(exercise?.isFree));
-    story.mark(state.event);
-    clock.replaceChildren(`${seconds(state.ns)} · event ${state.event} · `, el("code", { title: "Who sees the same hash sees the same world" }, state.hash));
+  const steps = next.map((state, world) => {
+    const [own, exact] = [runs[world].steps, stop && runs[stop.world].steps[stop.step]];
+    const same = stop?.world === world ? stop.step : own.findIndex(({ ns, text }) => ns === exact?.ns && text === exact.text);
+    return same >= 0 ? same : own.filter((step) => step.event <= state.event).length - 1;
   });
+  if (!stop) [cursor, isAtStop] = [stops.filter(({ world, step }) => step <= steps[world]).length - 1, false];
+  next.forEach((state, world) => {
+    const { picture, story, clock, caption } = shown[world];
+    const step = runs[world].steps[steps[world]];
+    const isAudit = state.event > (runs[world].audit ?? Infinity) && runs[world].verdict.kind !== "violation";
+    caption.className = `caption ${step?.kind ?? ""}`;
+    caption.replaceChildren(...(isAudit ? [el("p", { class: "main" }, "Final audit: all nodes lose power, restart, and are read again")]
+      : drawCaption(runs[world], step, wording)));
+    picture.show(state, next[1 - world], link.startsWith("cluster=") || Boolean(exercise?.isFree));
+    story.mark(state.event, steps[world]);
+    clock.replaceChildren(seconds(state.ns), el("span", {}, ` · event ${state.event} · `,
+      el("code", { title: `State hash ${state.hash}. Equal hashes mean identical runs up to here.` }, state.hash.slice(0, 8))));
+  });
+  if (isPresenting()) resize(false);
   scrubber.value = String(next[0].event);
   scrubber.setAttribute("aria-valuetext", `event ${next[0].event}, ${seconds(next[0].ns)}`);
+  const position = stop ? stops.indexOf(stop) : cursor;
+  byId("counter", HTMLOutputElement).textContent = `${position + 1} / ${stops.length}`;
+  byId("progress", HTMLProgressElement).value = position / Math.max(1, stops.length - 1);
+  judge(all);
+  exercise?.shown(runs, next, steps);
+}
+
+/** @param {boolean} isReset The pictures may grow again. */
+function resize(isReset) {
+  for (const { picture, caption } of shown) {
+    fit(caption, true);
+    fit(picture.element, isReset);
+    picture.wires.layOut();
+  }
 }
 
 /**
- * Shows a session from its beginning.
+ * Shows a new or changed session.
  * @param {Everything} answer
  * @param {boolean} isNew
  */
 function begin(answer, isNew) {
   all = answer;
+  stops = stopsOf(answer.worlds);
   keepLink(answer.link, isNew);
-  if (!exercise) {
-    byId("title", HTMLHeadingElement).textContent = answer.about.title;
-    byId("lead", HTMLParagraphElement).textContent = answer.about.text;
-  }
-  const scenario = byId("scenario", HTMLDetailsElement);
-  scenario.hidden = !answer.about.scenario;
+  document.body.classList.remove("previewing");
+  const name = new URLSearchParams(link).get("scenario") ?? "";
+  const translated = Object.hasOwn(translations.scenarios, name) ? translations.scenarios[name] : null;
+  const { title, text } = translated ?? answer.about;
+  wording = exercise?.wording() ?? { language: translated ? translations.language : "en", text, captions: translated?.captions ?? {} };
+  if (!exercise) showHeading(title, text, [wording.language, wording.language]);
+  byId("scenario", HTMLDetailsElement).hidden = !answer.about.scenario;
   byId("text", HTMLTextAreaElement).value = answer.about.scenario ?? "";
   scrubber.max = String(answer.worlds[0].events);
-  shown = answer.worlds.map((world, number) => {
-    const picture = new Picture((target) => choose(target, number), (strike) => act(strike, number, false));
-    const story = new Story((event) => go(number === 0 ? { event } : { ns: answer.worlds[1].remarks.find((remark) => remark.event === event)?.ns ?? 0 }));
-    story.tell(world);
-    return { picture, story, clock: el("p", { class: "clock" }) };
+  shown = answer.worlds.map((run, world) => {
+    const picture = new Picture((target) => {
+      pause();
+      offerActions(target, states[world], states.length > 1, (strike, isBranch) => act(strike, world, isBranch));
+    }, (strike) => act(strike, world, false));
+    const story = new Story(({ event, ns, step }) => {
+      pause();
+      const index = stops.findIndex((stop) => stop.world === world && stop.step === step);
+      if (index >= 0) goToStop(index);
+      else go(world === 0 ? { event } : { ns });
+    });
+    story.tell(run, trace.checked);
+    return { picture, story, clock: el("p", { class: "clock" }), caption: el("div", { class: "caption" }) };
   });
-  worlds.className = answer.worlds.length > 1 ? "two" : "one";
-  worlds.replaceChildren(...shown.map(({ picture, story, clock }, world) => {
-    const strikes = answer.worlds[world].strikes.map(([, text]) => text).join(", ");
-    const name = answer.worlds.length > 1 ? `${world === 0 ? "This world" : "The other world"}${strikes ? `: ${strikes}` : ""}` : "";
+  const isTwo = answer.worlds.length > 1;
+  worlds.className = isTwo ? "two" : "one";
+  worlds.replaceChildren(...shown.map(({ picture, story, clock, caption }, world) => {
+    const actions = answer.worlds[world].actions.join("; ");
+    const heading = `${BRANCHES[world]}${actions ? `: ${actions}` : ""}`;
     const keep = () => request({ do: "keep", world }, (/** @type {Everything} */ kept) => begin(kept, true));
-    const head = name ? [el("h2", {}, name), el("button", { type: "button", class: "plain", onclick: keep }, "Keep only this one")] : [];
-    return el("section", { class: "world", "aria-label": name || "The world" }, el("header", {}, ...head, clock), picture.element, story.element);
+    const head = isTwo ? el("header", {}, el("h2", {}, heading), el("button", { type: "button", class: "plain", onclick: keep }, "Keep only this one")) : "";
+    return el("section", { class: "world", "aria-label": isTwo ? heading : "Run" }, head, el("div", { class: "told" }, caption, clock), picture.element, story.element);
   }));
-  judge(answer);
-  compare(answer.difference);
-  if (answer.same === false) fail("Another hash than in the link: it was made by another version of Klamm");
+  difference.hidden = !isTwo;
+  difference.replaceChildren(...drawDifference(answer.difference, (ns) => go({ ns })));
+  delete verdict.dataset.key;
+  exercise?.opened(answer);
   show(answer.states);
-  exercise?.seen(answer);
-}
-
-/** @param {Everything} answer */
-function judge(answer) {
-  verdict.replaceChildren(...answer.worlds.map((world, number) => {
-    const name = answer.worlds.length > 1 ? (number === 0 ? "This world: " : "The other world: ") : "";
-    const { failure } = world;
-    if (!failure) return el("p", { class: "notice" }, name || "", name ? "every promise is kept to the end." : "Every promise is kept to the end.");
-    const there = () => go({ ns: failure.ns });
-    const shrink = () => request({ do: "shrink" }, (/** @type {Everything} */ less) => begin(less, true));
-    return el("p", { class: "notice bad" }, el("strong", {}, `${name}${failure.promise ? "A promise is broken." : "The script does not come true."} `),
-      failure.sentence, " ", el("button", { type: "button", class: "plain", onclick: there }, "Go there"), " ",
-      number === 0 ? el("button", { type: "button", class: "plain", id: "shrink", onclick: shrink }, "Make it smaller") : "");
-  }));
-}
-
-/** @param {Difference | null} found */
-function compare(found) {
-  difference.hidden = !all || all.worlds.length < 2;
-  if (difference.hidden) return;
-  if (!found) {
-    difference.replaceChildren(el("p", {}, "Nothing that is told differs between the two worlds."));
-    return;
-  }
-  const told = found.first.map((remark, world) => {
-    const name = world === 0 ? "this world" : "the other world";
-    if (!remark) return el("li", {}, `${name}: nothing more`);
-    const who = [remark.node === null ? "" : `n${remark.node}`, remark.partition ?? "", remark.text].filter(Boolean).join(" ");
-    return el("li", {}, `${name}: `, el("button", { type: "button", class: "plain", onclick: () => go({ ns: remark.ns }) }, `${seconds(remark.ns)} ${who}`));
-  });
-  const rows = found.endings.map(([record, here, there]) =>
-    el("tr", {}, el("th", { scope: "row" }, record), el("td", {}, here ?? "not sent"), el("td", {}, there ?? "not sent")));
-  const head = ["record", "this world", "the other world"].map((text) => el("th", { scope: "col" }, text));
-  difference.replaceChildren(el("h2", {}, "The first difference"), el("ul", {}, ...told),
-    ...(rows.length > 0 ? [el("div", { class: "wide", tabindex: "0" }, el("table", {}, el("thead", {}, el("tr", {}, ...head)), el("tbody", {}, ...rows)))] : []));
+  const goal = stops.findIndex(({ world, step }) => answer.worlds[world].steps[step].kind === "goal");
+  if (exercise?.task && goal > cursor) playTo(goal);
 }
 
 /**
- * Does something to a world, or to a copy beside it.
+ * Plays forward to a stop, one step at a time. On a long way, only the last steps are shown.
+ * @param {number} index
+ */
+function playTo(index) {
+  const timer = setTimeout(() => goToStop(Math.max(cursor + 1, index - TOUR_STEPS_MAX), () => {
+    if (tour === timer && cursor < index) playTo(index);
+  }), TOUR_MS);
+  tour = timer;
+}
+
+/**
+ * Shows the verdicts. In a task, a verdict waits until the picture has shown the outcome.
+ * @param {Everything} answer
+ */
+function judge(answer) {
+  const isShown = answer.worlds.map((run, world) => !exercise?.task || hasShownOutcome(run, states[world]));
+  fill(verdict, isShown, () => answer.worlds.map((run, world) => {
+    const name = answer.worlds.length > 1 ? `${BRANCHES[world]}: ` : "";
+    if (!isShown[world]) return el("p", { class: "outcome" }, `${name}The verdict appears when the run reaches its outcome.`);
+    const step = run.steps.findIndex(({ kind }) => kind === (run.failure ? "end" : "loss"));
+    const there = () => { pause(); goToStop(stops.findIndex((stop) => stop.ns === run.steps[step].ns && answer.worlds[stop.world].steps[stop.step].text === run.steps[step].text)); };
+    const shrink = () => request({ do: "shrink" }, (/** @type {Everything} */ less) => begin(less, true));
+    return drawVerdict(run, name, step >= 0 ? el("button", { type: "button", class: "plain", onclick: there }, "Go there") : "", " ",
+      run.failure && world === 0 ? el("button", { type: "button", class: "plain", id: "shrink", onclick: shrink }, "Shrink the run") : "");
+  }));
+}
+
+/**
+ * Injects a fault or starts a client's operation, in a branch or in a copy of it.
  * @param {string} what
  * @param {number} world
  * @param {boolean} isBranch
  */
 function act(what, world, isBranch) {
-  player.pause();
+  pause();
   request({ do: isBranch ? "branch" : "strike", world, what }, (/** @type {Everything} */ answer) => begin(answer, true));
-}
-
-/**
- * What can be done to a machine.
- * @param {Machine} machine
- * @param {string} name
- * @returns {[string, string][]}
- */
-function deeds(machine, name) {
-  const runs = machine.doing !== "down" && machine.doing !== "dark";
-  /** @type {[string, string][]} */
-  const possible = runs
-    ? [[`kill ${name}`, "Kill its process"], [`power-off ${name}`, "Take its power: what is not synced is lost"],
-      machine.doing === "stands" ? [`resume ${name}`, "Let it go on"] : [`pause ${name}`, "Let it stand still"]]
-    : [[`start ${name}`, "Start it"]];
-  possible.push(machine.cut_off ? [`reconnect ${name}`, "Connect it again"] : [`cut-off ${name}`, "Cut it off from the other machines"]);
-  possible.push(machine.full ? [`free-disk ${name}`, "Make room on its disk"] : [`fill-disk ${name}`, "Fill its disk"]);
-  return possible;
-}
-
-/**
- * @param {Target} target
- * @param {number} at In which world.
- */
-function choose(target, at) {
-  const isPlaying = player.isPlaying;
-  player.pause();
-  let [title, text] = ["", ""];
-  /** @type {[string, string][]} */
-  let possible = [];
-  if ("machine" in target) {
-    title = `n${target.machine}`;
-    possible = deeds(states[at].machines[target.machine], title);
-  } else if ("message" in target) {
-    const { message } = target;
-    title = message.text;
-    text = `from ${message.from} to ${message.to}${isPlaying ? "; the world stands still now" : ""}`;
-    possible = [[`lose ${message.name}`, "Lose it, and the connection with it"],
-      message.arrives === null ? [`release ${message.name}`, "Let it go on"] : [`hold ${message.name}`, "Hold it back, with all behind it"]];
-  }
-  const beside = el("input", { type: "checkbox", id: "beside", checked: states.length > 1 });
-  const close = () => dialog.close();
-  dialog.replaceChildren(el("h2", { id: "choice-title" }, title), text ? el("p", { class: "quiet" }, text) : "",
-    ...possible.map(([strike, words]) => el("button", { type: "button", "data-strike": strike,
-      onclick: () => { close(); act(strike, at, beside.checked); } }, words)),
-    el("label", { class: "tick" }, beside, "in a second world beside this one: what if?"),
-    el("button", { type: "button", class: "plain", onclick: close }, "Nothing"));
-  dialog.showModal();
 }
 
 /** @param {string} plot @param {boolean} isNew @param {string} [moment] Where to go, if the script has such a moment. */
 function open(plot, isNew, moment) {
-  player.pause();
+  pause();
   request({ do: "begin", plot }, (/** @type {Everything} */ answer) => {
     begin(answer, isNew);
     fillIn(answer.link);
-    if (moment !== undefined) {
-      const there = answer.worlds[0].moments.find(([name]) => name === moment);
-      if (there) return go({ event: there[1] });
-    }
-    // Before the script begins, machines start and topics are created: few want to see that.
-    const first = answer.worlds[0].remarks.find((remark) => remark.kind === "step");
-    if (answer.states[0].event === 0 && first) go({ event: first.event });
+    const [{ event }] = answer.states;
+    const there = answer.worlds[0].moments.find(([name]) => name === moment);
+    const first = answer.worlds[0].steps.findIndex((step) => step.event === event);
+    if (there) go({ event: there[1] });
+    // The start-up is skipped.
+    else if (event === 0) goToStop(0);
+    else if (isPresenting() && first >= 0) goToStop(stops.findIndex(({ world, step }) => world === 0 && step === first));
+    if (answer.same === false) fail("The state hash differs from the one in the link: another version of Klamm created it.");
+  });
+}
+
+/**
+ * Shows the initial state of a run, and nothing of what happens in it.
+ * @param {string} plot
+ * @param {string} title
+ * @param {string} lang
+ */
+function preview(plot, title, lang) {
+  request({ do: "preview", plot }, (/** @type {{state: State}} */ { state }) => {
+    if (all) return;
+    const picture = new Picture(null, () => {});
+    const caption = el("div", { class: "caption" }, el("p", { class: "main" }, "Initial state"), el("p", { class: "aside", lang }, title));
+    worlds.className = "one";
+    worlds.replaceChildren(el("section", { class: "world", "aria-label": "Initial state" }, el("div", { class: "told" }, caption), picture.element));
+    picture.show({ ...state, messages: [] }, undefined, false);
   });
 }
 
@@ -275,26 +321,42 @@ byId("own", HTMLFormElement).addEventListener("submit", (event) => {
   open(`text=${text}&seed=${encodeURIComponent(seed.value)}${flaw.value ? `&flaw=${flaw.value}` : ""}`, true);
 });
 
+/** @param {boolean} isOn */
+function present(isOn) {
+  if (!all) return;
+  setPresenting(isOn);
+  // Space would press the focused button again.
+  if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
+  goToStop(cursor, () => resize(true));
+}
 const moves = {
-  first: () => go({ event: 0 }), back: () => go({ sights: -1 }), next: () => go({ sights: 1 }), last: () => go({ event: Number(scrubber.max) }),
+  first: () => goToStop(0), back: () => go({ sights: -1 }), next: () => go({ sights: 1 }), last: () => goToStop(stops.length - 1),
   "event-back": () => go({ events: -1 }), "event-next": () => go({ events: 1 }),
+  "deck-back": () => goToStop(isAtStop ? cursor - 1 : cursor), "deck-next": () => goToStop(cursor + 1),
+  present: () => present(true), leave: () => present(false), "full-screen": toggleFullScreen,
 };
 for (const [id, move] of Object.entries(moves)) {
-  byId(id, HTMLButtonElement).addEventListener("click", () => { player.pause(); move(); });
+  byId(id, HTMLButtonElement).addEventListener("click", () => { pause(); move(); });
 }
+addEventListener("resize", () => resize(true));
 function toggle() {
   if (player.isPlaying) return player.pause();
+  pause();
   if (states.length === 0) return;
   player.isWhole = whole.checked;
   play.textContent = "❚❚ Pause";
   player.play(states);
 }
 play.addEventListener("click", toggle);
-scrubber.addEventListener("input", () => { player.pause(); go({ event: Number(scrubber.value) }); });
-whole.addEventListener("change", () => { player.pause(); go({ events: 0 }); });
+scrubber.addEventListener("input", () => { pause(); go({ event: Number(scrubber.value) }); });
+whole.addEventListener("change", () => { pause(); go({ events: 0 }); });
+trace.addEventListener("change", () => {
+  all?.worlds.forEach((run, world) => shown[world].story.tell(run, trace.checked));
+  show(states);
+});
 function setPace() {
   player.pace = 2 ** Number(speed.value);
-  const words = player.pace < 1 ? `one change in ${1 / player.pace} s` : `${player.pace} ${player.pace === 1 ? "change" : "changes"} a second`;
+  const words = player.pace < 1 ? `1 change per ${1 / player.pace} s` : `${player.pace} ${player.pace === 1 ? "change" : "changes"}/s`;
   byId("pace", HTMLOutputElement).textContent = words;
   speed.setAttribute("aria-valuetext", words);
 }
@@ -302,21 +364,28 @@ speed.addEventListener("input", setPace);
 
 document.addEventListener("keydown", (event) => {
   const at = event.target instanceof HTMLElement ? event.target : document.body;
-  if (event.ctrlKey || event.metaKey || event.altKey || dialog.open || at.matches("input, select, textarea")) return;
-  const isPressed = at.matches("button, summary, a") && event.key === " ";
-  const key = `${event.shiftKey ? "Shift+" : ""}${event.key}`;
-  /** @type {Record<string, () => void>} */
-  const keys = { " ": toggle, ArrowLeft: moves.back, ArrowRight: moves.next, "Shift+ArrowLeft": moves["event-back"],
-    "Shift+ArrowRight": moves["event-next"], Home: moves.first, End: moves.last };
-  if (isPressed || !keys[key]) return;
+  if (!all || event.ctrlKey || event.metaKey || event.altKey || dialog.open || at.matches("input, select, textarea")) return;
+  const [previous, next] = [moves["deck-back"], moves["deck-next"]];
+  // The text of an exercise is scrolled with the page keys.
+  const paging = exercise && !isPresenting() ? {} : { PageUp: previous, PageDown: next };
+  /** @type {Record<string, (() => void) | undefined>} */
+  const keys = { ...paging, Home: moves.first, End: moves.last, ...(isPresenting()
+    ? { " ": next, "Shift+ ": previous, ArrowRight: next, ArrowDown: next, ArrowLeft: previous, ArrowUp: previous, Escape: moves.leave,
+      p: moves.leave, f: toggleFullScreen }
+    : { " ": toggle, ArrowLeft: moves.back, ArrowRight: moves.next, "Shift+ArrowLeft": moves["event-back"],
+      "Shift+ArrowRight": moves["event-next"], p: moves.present }) };
+  const move = keys[`${event.shiftKey ? "Shift+" : ""}${event.key}`];
+  if (!move || (event.key === " " && !isPresenting() && at.matches("button, summary, a"))) return;
   event.preventDefault();
-  if (event.key !== " ") player.pause();
-  keys[key]();
+  // A focused button would also be pressed when the key is released.
+  if (event.key === " ") at.blur();
+  if (move !== toggle) pause();
+  move();
 });
 
 byId("copy", HTMLButtonElement).addEventListener("click", async () => {
   await navigator.clipboard.writeText(location.href);
-  said.textContent = "The link is copied.";
+  said.textContent = "Link copied.";
 });
 byId("save", HTMLButtonElement).addEventListener("click", () => request({ do: "file" }, (/** @type {{file: string}} */ { file }) => {
   const address = URL.createObjectURL(new Blob([file], { type: "text/plain" }));
@@ -334,26 +403,39 @@ addEventListener("popstate", ({ state }) => {
   else if (location.hash.slice(1) !== link) open(location.hash.slice(1) || "cluster=3", false);
 });
 
-request({ do: "list" }, (/** @type {List} */ list) => {
+/** @param {List} list */
+function offerSubjects(list) {
   const group = (/** @type {string} */ label, /** @type {string} */ area) => el("optgroup", { label }, ...list.scenarios
-    .filter((scenario) => scenario.area === area).map(({ name, title }) => el("option", { value: `scenario=${name}` }, title)));
-  const machines = [1, 2, 3, 4, 5].map((count) => el("option", { value: `cluster=${count}` }, `A cluster of your own: ${count} machine${count > 1 ? "s" : ""}`));
-  const runs = [["small", "A small random run"], ["one", "A random run of one machine"], ["many", "A random run of several machines"]];
+    .filter((scenario) => scenario.area === area).map(({ name, title }) => el("option", { value: `scenario=${name}` }, translations.scenarios[name]?.title ?? title)));
+  const machines = [1, 2, 3, 4, 5].map((count) => el("option", { value: `cluster=${count}` }, `Sandbox cluster: ${count} node${count > 1 ? "s" : ""}`));
+  const runs = [["small", "Small random run"], ["one", "Random run with one node"], ["many", "Random run with several nodes"]];
   const exercises = list.exercises.map(({ name, week, title }) => el("option", { value: `exercise=${name}` }, `${week}. ${title}`));
-  subject.replaceChildren(...machines, ...(exercises.length > 0 ? [el("optgroup", { label: "Exercises" }, ...exercises)] : []), group("Lessons", "lessons"), group("Historic bugs", "bugs"), group("Fixed bugs", "mended"),
-    el("optgroup", { label: "Random runs, drawn by the seed" }, ...runs.map(([size, text]) => el("option", { value: `run=${size}` }, text))));
+  subject.replaceChildren(...machines, ...(exercises.length > 0 ? [el("optgroup", { label: "Exercises" }, ...exercises)] : []),
+    group("Lessons", "lessons"), group("Historic bugs", "bugs"), group("Fixed bugs", "mended"),
+    el("optgroup", { label: "Random runs, chosen by the seed" }, ...runs.map(([size, text]) => el("option", { value: `run=${size}` }, text))));
   flaw.replaceChildren(el("option", { value: "" }, "none"), ...list.flaws.map((slug) => el("option", { value: slug }, slug)));
   fillIn(link || "cluster=3");
-});
+}
+
+// The plain address opens what `klamm lab` was started with.
+if (!location.hash && document.body.dataset.start) {
+  const start = new URL(document.body.dataset.start, location.href);
+  new URLSearchParams(location.search).forEach((value, key) => start.searchParams.set(key, value));
+  history.replaceState(null, "", start);
+}
+// Without translations, everything is shown in English.
+last = ask({ do: "translations", language }).then((found) => offerLanguages(translations = /** @type {Translations} */ (found)), () => {});
+request({ do: "list" }, offerSubjects);
 setPace();
 const wanted = new URLSearchParams(location.hash.slice(1)).get("exercise");
 if (wanted) {
-  // The world stays hidden until the questions are answered.
-  document.body.classList.add("doing");
-  const stage = byId("stage", HTMLDivElement);
-  stage.hidden = true;
-  const doing = new Exercise(wanted, (plot, moment) => { stage.hidden = false; open(plot, true, moment ?? undefined); }, fail);
+  // Only the initial state is shown until the questions are answered.
+  document.body.classList.add("doing", "previewing");
+  const doing = new Exercise(wanted, (plot, moment) => open(plot, true, moment ?? undefined), preview, fail);
   byId("to-text", HTMLButtonElement).addEventListener("click", () => doing.toText());
   exercise = doing;
   doing.begin().catch(fail);
-} else open(location.hash.slice(1) || "cluster=3", false);
+} else {
+  if (new URLSearchParams(location.search).has("present")) setPresenting(true);
+  open(location.hash.slice(1) || "cluster=3", false);
+}

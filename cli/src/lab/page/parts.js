@@ -50,3 +50,9 @@ export function fill(element, meaning, make) {
  * @returns {string}
  */
 export const seconds = (ns) => `${(ns / 1e9).toFixed(4)} s`;
+
+/**
+ * Capitalises a caption that begins with a common word. Names of clients, nodes and settings keep their case.
+ * @param {string} text
+ */
+export const sentence = (text) => text.replace(/^(the|all|an|a(?= (?!(is|was|has|and|stays|survives) ))|but|and|this|it|its|now|no|only|everything|final)(?= )/, (word) => word[0].toUpperCase() + word.slice(1));

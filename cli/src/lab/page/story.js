@@ -1,48 +1,48 @@
-// What is told of a world, line by line: a click leads there.
+// The list of a run's steps, or of its full trace. A click goes to that point.
 
-import { el, seconds } from "./parts.js";
+import { el, seconds, sentence } from "./parts.js";
 
-/** @import { Remark, World } from "./talk.js" */
+/** @import { World } from "./talk.js" */
+/** @typedef {{event: number, ns: number, kind: string, who: string, text: string, step?: number}} Row */
 
-const SIGNS = { step: "▸", fault: "⚡", fate: "=", change: "" };
+/** @type {Record<string, string>} */
+const SIGNS = { step: "▸", script: "▸", fault: "⚡", repair: "✓", fate: "=", loss: "⚠", goal: "⚑" };
 
 export class Story {
-  /** @param {(event: number) => void} go */
+  /** @param {(row: Row) => void} go */
   constructor(go) {
     this.go = go;
-    this.list = el("ol", { class: "story", tabindex: "0", "aria-label": "What happens" });
-    this.element = el("details", { open: true }, el("summary", {}, "What happens"), this.list);
-    /** @type {Remark[]} */
-    this.remarks = [];
-  }
-
-  /** @param {World} world */
-  tell(world) {
-    this.remarks = world.remarks;
-    this.list.replaceChildren(...world.remarks.map((remark) => {
-      const who = [remark.node === null ? "" : `n${remark.node}`, remark.partition ?? ""].filter(Boolean).join(" ");
-      return el("li", { class: remark.kind }, el("button", { type: "button", onclick: () => this.go(remark.event) },
-        el("time", {}, seconds(remark.ns)), " ", SIGNS[remark.kind], " ", who ? el("strong", {}, `${who} `) : "", remark.text));
-    }));
-    if (world.left_out > 0) this.list.append(el("li", { class: "quiet" }, `${world.left_out} lines further away are left out`));
+    this.list = el("ol", { class: "story", tabindex: "0", "aria-label": "Events" });
+    this.element = el("details", { class: "events", open: true }, el("summary", {}, "Events"), this.list);
+    /** @type {Row[]} */
+    this.rows = [];
   }
 
   /**
-   * Marks the last line that has been told, and answers it.
-   * @param {number} event
-   * @returns {Remark | undefined}
+   * @param {World} world
+   * @param {boolean} isTrace Lists the lines of the trace instead of the steps.
    */
-  mark(event) {
-    let last = -1;
-    while (last + 1 < this.remarks.length && this.remarks[last + 1].event <= event) last += 1;
-    const item = this.list.children[last];
+  tell(world, isTrace) {
+    this.rows = isTrace
+      ? world.remarks.map((remark) => ({ ...remark, who: [remark.node === null ? "" : `n${remark.node}`, remark.partition ?? ""].filter(Boolean).join(" ") }))
+      : world.steps.map((step, index) => ({ ...step, text: sentence(step.text), who: "", step: index }));
+    this.list.replaceChildren(...this.rows.map((row) => el("li", { class: row.kind }, el("button", { type: "button", onclick: () => this.go(row) },
+      el("time", {}, seconds(row.ns)), " ", el("span", {}, SIGNS[row.kind] ?? "", " ", row.who ? el("strong", {}, `${row.who} `) : "", row.text)))));
+    if (isTrace && world.left_out > 0) this.list.append(el("li", { class: "quiet" }, `${world.left_out} more lines are not listed`));
+  }
+
+  /**
+   * Marks the current row.
+   * @param {number} event
+   * @param {number} step
+   */
+  mark(event, step) {
+    const item = this.list.children[this.rows.filter((row) => (row.step === undefined ? row.event <= event : row.step <= step)).length - 1];
     const marked = this.list.querySelector("[aria-current]");
-    if (marked !== item) {
-      marked?.removeAttribute("aria-current");
-      item?.setAttribute("aria-current", "step");
-      // Only the list scrolls, not the page.
-      if (item instanceof HTMLElement) this.list.scrollTop = item.offsetTop - this.list.clientHeight / 2;
-    }
-    return this.remarks[last];
+    if (marked === item) return;
+    marked?.removeAttribute("aria-current");
+    item?.setAttribute("aria-current", "step");
+    // Only the list scrolls, not the page.
+    if (item instanceof HTMLElement) this.list.scrollTop = item.offsetTop - this.list.clientHeight / 2;
   }
 }

@@ -6,16 +6,22 @@
  * @typedef {[base: number, end: number, epoch: number, names: string[]]} Batch
  * @typedef {{node: number, start: number, end: number, synced_end: number, high_watermark: number, epoch: number, leads: boolean,
  *   batches: Batch[]}} Replica
- * @typedef {{name: string, internal: boolean, committed_end: number, isr: number[], replicas: Replica[]}} Partition
+ * @typedef {{name: string, internal: boolean, committed_end: number, isr: number[], replicas: Replica[], settings: string[], lost: string[],
+ *   removed: {node: number, batch: Batch, truncated: boolean}[]}} Partition
+ * @typedef {{from: string, to: string, fault: "partition" | "refused" | "held" | "slow", only: "broker" | "controller" | null}} LinkFault
  * @typedef {{name: string, from: string, to: string, sent: number, arrives: number | null, text: string, records: string[],
  *   answer: boolean, error: boolean, quiet: boolean}} Message
- * @typedef {{name: string, kind: string, task: string, heard: string, leaders: [string, number][]}} Client
+ * @typedef {{name: string, kind: string, task: string, heard: string, leaders: [string, number][],
+ *   sent: [name: string, acknowledged: boolean][], read: string[]}} Client
  * @typedef {{event: number, ns: number, hash: string, machines: Machine[], partitions: Partition[], messages: Message[],
- *   clients: Client[]}} State
+ *   clients: Client[], links: LinkFault[], quorum_leaders: [node: number, epoch: number][]}} State
  * @typedef {{event: number, ns: number, node: number | null, partition: string | null,
  *   kind: "step" | "fault" | "fate" | "change", text: string}} Remark
  * @typedef {{code: string, sentence: string, ns: number, promise: boolean}} Failure
- * @typedef {{events: number, end_ns: number, remarks: Remark[], left_out: number, failure: Failure | null,
+ * @typedef {{event: number, ns: number, kind: "start" | "script" | "client" | "cluster" | "fault" | "repair" | "loss" | "goal" | "end", text: string,
+ *   line: {number: number, text: string, comment: string} | null}} Step
+ * @typedef {{kind: "safe" | "allowed" | "violation" | "stopped", headline: string, detail: string, lost: string[]}} Verdict
+ * @typedef {{steps: Step[], verdict: Verdict, actions: string[], start: number | null, audit: number | null, events: number, end_ns: number, remarks: Remark[], left_out: number, failure: Failure | null,
  *   strikes: [number, string][], goals: (number | null)[], moments: [string, number][]}} World
  * @typedef {{first: [Remark | null, Remark | null], endings: [string, string | null, string | null][]}} Difference
  * @typedef {{title: string, text: string, scenario?: string}} About
@@ -66,7 +72,7 @@ export async function ask(message) {
   try {
     text = await exchange(JSON.stringify(message));
   } catch (error) {
-    if (error instanceof TypeError) throw new Error("klamm lab does not answer any more: start it again, and load this page again");
+    if (error instanceof TypeError) throw new Error("klamm lab is not responding: start it again, then reload this page");
     throw error;
   }
   const answer = JSON.parse(text);

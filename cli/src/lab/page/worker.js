@@ -31,6 +31,6 @@ addEventListener("message", async (event) => {
     postMessage(answer(await simulator, event.data));
   } catch (error) {
     // A panic ends the module.
-    postMessage(JSON.stringify({ error: `the simulator has stopped, load the page again: ${error}` }));
+    postMessage(JSON.stringify({ error: `the simulator stopped; reload the page: ${error}` }));
   }
 });
