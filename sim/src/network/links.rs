@@ -93,6 +93,16 @@ pub(super) struct Troubled {
     pub(super) trouble: Trouble,
 }
 
+impl super::Network {
+    /// Every current trouble, once for each sender and receiver, with the kind of listener that it is limited to.
+    pub(crate) fn troubled_links(
+        &self,
+    ) -> impl Iterator<Item = ((Host, Host), Option<ListenerKind>, Trouble)> {
+        let troubles = self.troubles.iter();
+        troubles.flat_map(|it| it.links.pairs.iter().map(|pair| (*pair, it.links.only, it.trouble)))
+    }
+}
+
 /// What all troubles together do to one direction of a connection.
 pub(super) fn condition(troubles: &[Troubled], connection: &Connection, direction: Direction) -> Condition {
     let mut condition = Condition::default();

@@ -406,7 +406,7 @@ impl Actor {
     }
 
     /// All that it was asked for and has read, in that order.
-    pub(super) fn all_read(&self) -> impl Iterator<Item = &RecordId> {
+    pub(crate) fn all_read(&self) -> impl Iterator<Item = &RecordId> {
         let want = match self.task {
             Some(Task::Read { want, .. } | Task::Take { want, .. }) => want,
             _ => 0,

@@ -146,6 +146,7 @@ impl Stage<'_> {
     fn play(&mut self, world: &mut World, staging: &Staging) -> Result<(), Violation> {
         self.prepare(world)?;
         world.start_up = Some((world.now(), world.events()));
+        world.tape_start();
         self.add_loads(world);
         let scenario = self.scenario;
         let random = &mut Stream::new(self.seed, "variation");
