@@ -106,7 +106,7 @@ impl SimClient for Decider {
 
     fn describe(&self) -> String {
         let undecided: Vec<String> = self.undecided.iter().map(ToString::to_string).collect();
-        format!("{}, nobody may lead {}", self.cluster.client_id(), undecided.join(" "))
+        format!("{}, no eligible leader for {}", self.cluster.client_id(), undecided.join(" "))
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

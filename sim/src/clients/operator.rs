@@ -154,7 +154,7 @@ impl SimClient for Operator {
     }
 
     fn describe(&self) -> String {
-        format!("{}, {}", self.cluster.client_id(), if self.busy { "waiting for an answer" } else { "idle" })
+        format!("{}, {}", self.cluster.client_id(), if self.busy { "waiting for a response" } else { "idle" })
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -154,7 +154,7 @@ impl SimClient for Porter {
     }
 
     fn describe(&self) -> String {
-        format!("porter, {}", if self.busy { "waiting for an answer" } else { "idle" })
+        format!("porter, {}", if self.busy { "waiting for a response" } else { "idle" })
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

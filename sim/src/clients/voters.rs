@@ -91,7 +91,7 @@ impl VoterOperator {
             next_at: start,
             ending: false,
             done: false,
-            missing: "an answer".to_owned(),
+            missing: "a response".to_owned(),
             random: Stream::new(seed, "voters"),
         }
     }
@@ -277,7 +277,7 @@ impl VoterOperator {
         let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
         let partition = partition.filter(|partition| partition.error_code == ErrorCode::NONE);
         let Some(partition) = partition.filter(|_| answer.error_code == ErrorCode::NONE) else {
-            "who votes".clone_into(&mut self.missing);
+            "the voter set".clone_into(&mut self.missing);
             self.next_at = now.after_ms(100);
             return self.cluster.change_contact();
         };

@@ -258,8 +258,11 @@ impl SimClient for Worker {
     }
 
     fn describe(&self) -> String {
-        let works = if self.input.is_some() { "processes something" } else { "waits for input" };
-        format!("worker-{} of {} in its {}th life {works}", self.config.number, self.config.group, self.lives)
+        let works = if self.input.is_some() { "processing a record" } else { "waiting for input" };
+        format!(
+            "worker-{} of {} (incarnation {}): {works}",
+            self.config.number, self.config.group, self.lives
+        )
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

@@ -22,7 +22,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
         return None;
     }
     world.network.haunt(connection, delay_ms * 1_000_000);
-    Blow::lasting(format!("c{connection}, {delay_ms} ms after it is given up"), 10_000)
+    Blow::lasting(format!("a request on c{connection} arrives {delay_ms} ms after its timeout"), 10_000)
 }
 
 /// Whoever has not given up until now gets its answers late.

@@ -32,7 +32,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
     world.network.haunt(connection, delay_ms * 1_000_000);
     let patience = world.now().after_ms(PATIENCE_MS);
     world.push(world.now().after_ms(random.scaled(1, LOOK_MS)), Event::GiveUp(connection, patience));
-    Blow::once(format!("c{connection}, as soon as something is asked; that arrives {delay_ms} ms later"))
+    Blow::once(format!("the next request on c{connection} times out, and arrives {delay_ms} ms later"))
 }
 
 /// A connection of some client.

@@ -51,7 +51,11 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
             texts.push(format!("{} {} for {lasts_ms} ms", plain(&purpose), plain(&direction)));
         }
     }
-    if texts.is_empty() { None } else { Blow::once(format!("the next for {}", texts.join(", "))) }
+    if texts.is_empty() {
+        None
+    } else {
+        Blow::once(format!("will delay the next message of: {}", texts.join(", ")))
+    }
 }
 
 /// A node is about to send a request on this connection.
@@ -61,7 +65,7 @@ pub(crate) fn delay_request(world: &mut World, index: usize) {
     let Some(delay) = world.faults.delays.remove(&channel.purpose) else { return };
     world.network.stall(index, delay.direction, world.now().after_ms(delay.lasts_ms));
     world.hit(Point::Stall);
-    world.tell(|| format!("** c{index} for {} is late now", plain(&channel.purpose)));
+    world.tell(|| format!("** connection c{index} ({}) is delayed", plain(&channel.purpose)));
     let Some(at) = delay.meanwhile_ms.map(|wait_ms| world.now().after_ms(wait_ms)) else { return };
     match channel.purpose {
         Purpose::Isr => {}
@@ -81,7 +85,7 @@ pub(crate) fn abandon(world: &mut World, node: NodeId) {
     if !world.faults.may_strike(world.now()) {
         return;
     }
-    world.tell(|| format!("** the clients of n{node} give up"));
+    world.tell(|| format!("** the clients of n{node} time out"));
     for index in world.network.open().to_vec() {
         let has_client = world.network.has_client(index);
         let connection = world.network.connection(index);

@@ -30,7 +30,8 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let lasts_ms = random.scaled(300, 12_000);
     world.network.stall(connection, direction, world.now().after_ms(lasts_ms));
     world.hit(Point::Stall);
-    let mut text = format!("c{connection} for {} {} for {lasts_ms} ms", plain(&purpose), plain(&direction));
+    let mut text =
+        format!("c{connection} ({}, {}) stalls for {lasts_ms} ms", plain(&purpose), plain(&direction));
     let others = links::shuffled_nodes(world, random).into_iter().find(|node| !ends.contains(node));
     if let Some(node) = others.filter(|_| random.chance(700_000)) {
         let mut at_ms = random.scaled(1, lasts_ms);

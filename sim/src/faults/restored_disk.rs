@@ -18,7 +18,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
     match world.faults.backup.take() {
         None => {
             world.faults.backup = Some((epoch, world.machines[node].disk.image()));
-            Blow::once(format!("n{node} is copied"))
+            Blow::once(format!("the disk of n{node} is backed up"))
         }
         Some((before, image)) if before < epoch => {
             world.lose_power(node);
@@ -26,7 +26,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
             world.replicas.on_disk_lost(node);
             world.hit(Point::CopyDamaged);
             victim::start_later(world, random, node);
-            Blow::once(format!("n{node} goes back to how it was in an earlier life"))
+            Blow::once(format!("the disk of n{node} is restored from an old backup"))
         }
         same_life => {
             world.faults.backup = same_life;

@@ -472,7 +472,7 @@ impl World {
     pub(crate) fn shut_down(&mut self, index: NodeId) {
         let stopping = self.machines[index].process.as_ref().is_none_or(|process| process.stopping);
         if !stopping {
-            self.tell_of(index, || "is asked to stop".to_owned());
+            self.tell_of(index, || "receives a shutdown request".to_owned());
             self.feed(index, Input::Shutdown);
         }
     }
