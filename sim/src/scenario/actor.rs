@@ -210,7 +210,7 @@ impl Actor {
         ledger: &mut Ledger,
     ) -> Self {
         let config = ClusterConfig {
-            name: &client.name,
+            name: client.former_name.as_ref().unwrap_or(&client.name),
             number,
             bootstrap: brokers,
             timeout_ms: client.timeout_ms,

@@ -18,10 +18,10 @@ pub(crate) fn send_by_hand(world: &mut World, name: &str) -> Result<RecordId, St
     let now = world.now();
     let actor = actor_at(world, client);
     let ClientKind::Producer { partition, .. } = *actor.kind() else {
-        return Err(format!("{name} is no producer that could send without a script"));
+        return Err(format!("{name} is not a non-transactional producer"));
     };
     if actor.is_program() {
-        return Err(format!("{name} is a program, and sends by itself"));
+        return Err(format!("{name} uses the client library and sends only what the script says"));
     }
     if actor.needs_identity() {
         return Err(format!("{name} has no producer id yet"));
@@ -45,7 +45,7 @@ pub(crate) fn read_by_hand(world: &mut World, name: &str) -> Result<(), String> 
     let now = world.now();
     let actor = actor_at(world, client);
     if !matches!(actor.kind(), ClientKind::Consumer { .. }) {
-        return Err(format!("{name} is no consumer"));
+        return Err(format!("{name} is not a consumer"));
     }
     actor.give(now, (Task::Read { want: 1, until: Some(now.after_ms(READ_MS)) }, None), None, false);
     world.nudge(client);
@@ -56,9 +56,9 @@ pub(crate) fn read_by_hand(world: &mut World, name: &str) -> Result<(), String> 
 fn free_client(world: &mut World, name: &str) -> Result<usize, String> {
     let found =
         world.clients().position(|client| client.as_actor().is_some_and(|actor| actor.name() == name));
-    let client = found.ok_or_else(|| format!("no client is called {name} that does what it is told"))?;
+    let client = found.ok_or_else(|| format!("there is no scripted client named {name}"))?;
     if actor_at(world, client).is_busy() {
-        return Err(format!("{name} still waits for the answer to something else"));
+        return Err(format!("{name} is still waiting for another response"));
     }
     Ok(client)
 }

@@ -53,11 +53,13 @@ fn alone(sent: &Sent, facts: &PartitionFacts, offsets: &[i64]) -> String {
             format!("acknowledged, {place}")
         }
         Fate::Acknowledged(_) | Fate::AcknowledgedSomewhere if facts.is_compacted => {
-            "acknowledged, and compacted away".to_owned()
+            "acknowledged, then removed by compaction".to_owned()
         }
-        Fate::Acknowledged(_) | Fate::AcknowledgedSomewhere => format!("acknowledged, {place} any more"),
+        Fate::Acknowledged(_) | Fate::AcknowledgedSomewhere => {
+            "acknowledged, no longer in the log".to_owned()
+        }
         Fate::Unknown => format!("not acknowledged, {place}"),
-        Fate::Refused => format!("refused, {place}"),
+        Fate::Refused => format!("rejected, {place}"),
     }
 }
 

@@ -55,7 +55,11 @@ impl Stage<'_> {
             Fault::Rot(partition, nodes) => {
                 for node in self.some_nodes(world, step, nodes)? {
                     if !world.machines[node].disk.rot_in(partition) {
-                        return Err(self.broken(world, step, "there is nothing on that disk that could rot"));
+                        return Err(self.broken(
+                            world,
+                            step,
+                            "the disk has no data of this partition to corrupt",
+                        ));
                     }
                 }
                 Ok(())
@@ -65,7 +69,7 @@ impl Stage<'_> {
                 let links = if *both { Links::between(&from, &to) } else { Links::one_way(&from, &to) };
                 let links = only.map_or_else(|| links.clone(), |kind| links.clone().only(kind));
                 if links.is_empty() {
-                    return Err(self.broken(world, step, "there are no such links now"));
+                    return Err(self.broken(world, step, "no network link matches at this time"));
                 }
                 let trouble = match harm {
                     Harm::Cut => Trouble::Cut,

@@ -1,6 +1,7 @@
 //! From the text of a file to a [`Scenario`].
 
 mod administration;
+mod aliases;
 mod cast;
 mod client;
 mod condition;
@@ -22,16 +23,18 @@ use crate::ledger::PartitionId;
 /// # Errors
 /// The first thing that is wrong, with its place.
 pub fn parse(name: &str, area: &str, text: &str) -> Result<Scenario, SyntaxError> {
+    let text = &super::normalized(text).replace('\t', " ");
     let lines = lines(text)?;
     let split = lines.iter().position(|line| line.indent == 0 && line.words[0].text == "script");
     let Some(split) = split else {
         let line = text.lines().count().max(1);
-        let message = "there is no line \"script\": what happens is told behind it".to_owned();
+        let message = "missing \"script\" line; add it, unindented, before the steps".to_owned();
         return Err(SyntaxError { line, column: 1, message });
     };
     let (head, tail) = lines.split_at(split);
     let mut scenario = head::read(name, area, text, head, &tail[0])?;
     scenario.script = script::read(&scenario, &tail[1..])?;
+    scenario.apply_renames()?;
     Ok(scenario)
 }
 
@@ -83,7 +86,7 @@ impl<'a> Reader<'a> {
                 self.next += 1;
                 Ok(word)
             }
-            None => self.error(format!("the line ends, and {what} is missing")),
+            None => self.error(format!("expected {what} at the end of the line")),
         }
     }
 
@@ -92,28 +95,33 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         match self.peek() {
-            Some(word) => self.error(format!("expected {keyword:?}, not {:?}", word.text)),
-            None => self.error(format!("the line ends, and {keyword:?} is missing")),
+            Some(word) => self.error(format!("expected {keyword:?}, found {:?}", word.text)),
+            None => self.error(format!("expected {keyword:?} at the end of the line")),
         }
     }
 
     pub(crate) fn end(&self) -> Read<()> {
         match self.peek() {
-            Some(word) => self.error(format!("the line should end before {:?}", word.text)),
+            Some(word) => self.error(format!("expected the end of the line, found {:?}", word.text)),
             None => Ok(()),
         }
     }
 
     pub(crate) fn number<T: core::str::FromStr>(&mut self, what: &str) -> Read<T> {
         let word = self.word(what)?;
-        word.text.parse().or_else(|_| self.wrong(word, format!("{:?} is not {what}", word.text)))
+        word.text.parse().or_else(|_| self.wrong(word, format!("expected {what}, found {:?}", word.text)))
     }
 
     /// Nanoseconds: `5us`, `200ms`, `3s`.
     pub(crate) fn duration(&mut self) -> Read<u64> {
         let word = self.word("a duration")?;
         duration(&word.text).map_or_else(
-            || self.wrong(word, format!("{:?} is no duration; write it like 200us, 50ms or 3s", word.text)),
+            || {
+                self.wrong(
+                    word,
+                    format!("invalid duration {:?}; use a form such as 200us, 50ms or 3s", word.text),
+                )
+            },
             Ok,
         )
     }
@@ -122,7 +130,9 @@ impl<'a> Reader<'a> {
         let word = self.peek().cloned();
         let nanos = self.duration()?;
         match word {
-            Some(word) if nanos % 1_000_000 > 0 => self.wrong(&word, "milliseconds are the smallest here"),
+            Some(word) if nanos % 1_000_000 > 0 => {
+                self.wrong(&word, "this duration must be a whole number of milliseconds")
+            }
             _ => Ok(nanos / 1_000_000),
         }
     }
@@ -132,7 +142,7 @@ impl<'a> Reader<'a> {
         if word.is_quoted {
             Ok(word.text.clone())
         } else {
-            self.wrong(word, format!("{what} stands in quotes: \"{}\"", word.text))
+            self.wrong(word, format!("{what} must be in double quotes: \"{}\"", word.text))
         }
     }
 
@@ -142,7 +152,7 @@ impl<'a> Reader<'a> {
         while let Some(word) = self.peek().cloned() {
             self.next += 1;
             let Some((key, value)) = word.text.split_once('=') else {
-                return self.wrong(&word, format!("expected KEY=VALUE, not {:?}", word.text));
+                return self.wrong(&word, format!("expected KEY=VALUE, found {:?}", word.text));
             };
             let (key, value) = (key.to_owned(), value.to_owned());
             settings.push((word, key, value));
@@ -230,7 +240,7 @@ impl<'a> Names<'a> {
 
     /// One machine or a word for several.
     fn nodes(&self, reader: &mut Reader<'_>) -> Read<Nodes> {
-        let word = reader.word("a machine")?;
+        let word = reader.word("a node")?;
         self.nodes_named(reader, word)
     }
 
@@ -261,7 +271,7 @@ impl<'a> Names<'a> {
             }
         }
         let known = self.known();
-        reader.wrong(word, unknown("machine", text, known.iter().map(String::as_str)))
+        reader.wrong(word, unknown("node", text, known.iter().map(String::as_str)))
     }
 
     fn is_behind(reader: &Reader<'_>) -> bool {
@@ -281,7 +291,7 @@ impl<'a> Names<'a> {
     fn ends(&self, reader: &mut Reader<'_>, before: &[Ends]) -> Read<Vec<Ends>> {
         let mut list = Vec::new();
         loop {
-            let word = reader.word("a machine or a client")?;
+            let word = reader.word("a node or a client")?;
             let client = self.scenario.clients.iter().position(|client| client.name == word.text);
             list.push(match (client, word.text.as_str()) {
                 (Some(client), _) => Ends::Client(client),

@@ -124,19 +124,19 @@ pub(crate) fn world_at(
 pub fn compare(scenario: &Scenario, flaw: Option<Flaw>, outcome: &Outcome) -> Result<(), String> {
     let Some(expected) = scenario.expects.with(flaw) else {
         let slug = flaw.map_or("none", Flaw::slug);
-        return Err(format!("the file does not say what is expected with {slug}"));
+        return Err(format!("the scenario has no expected result for the injected bug {slug}"));
     };
     match (expected, &outcome.failure) {
         (None, None) => Ok(()),
-        (None, Some(violation)) => Err(format!("expected that it holds; {violation}")),
-        (Some(report), None) => Err(format!("expected {report}; there was no violation")),
+        (None, Some(violation)) => Err(format!("expected no violation, but found {violation}")),
+        (Some(report), None) => Err(format!("expected {report}, but there was no violation")),
         (Some(report), Some(violation)) => {
             let is_about =
                 violation.object.contains(&report.text) || violation.sentence.contains(&report.text);
             if report.checks.contains(&violation.check) && is_about {
                 Ok(())
             } else {
-                Err(format!("expected {report}; {violation}"))
+                Err(format!("expected {report}, but found {violation}"))
             }
         }
     }
@@ -194,7 +194,7 @@ impl Stage<'_> {
             let told = self.ask(world, &step, admin, (task, None), None, false)?;
             self.match_told(world, &step, &Hears::Success, &told)?;
         }
-        let step = pseudo_step("set the stage".to_owned());
+        let step = pseudo_step("wait for leaders and producer ids".to_owned());
         let partitions = self.scenario.partitions.clone();
         let leads_all = |_: &mut Self, world: &mut World| {
             Ok(partitions.iter().all(|partition| leader(world, partition).is_some()))
@@ -397,7 +397,7 @@ impl Stage<'_> {
             let names: Vec<String> =
                 owned.iter().map(|partition| self.scenario.partitions[*partition].to_string()).collect();
             let names = if names.is_empty() { "nothing".to_owned() } else { names.join(" ") };
-            return Err(self.broken(world, step, format!("it owns {names}")));
+            return Err(self.broken(world, step, format!("the member owns {names}")));
         }
         let claims_nothing = *hears == Hears::Anything || matches!(verb, Verb::ReadOn { .. });
         let told =
@@ -421,7 +421,11 @@ impl Stage<'_> {
             && *hears == Hears::Success
             && told.offset != Some(offset.unwrap_or(-1))
         {
-            return Err(self.broken(world, step, format!("it finds {}", told.offset.unwrap_or(-1))));
+            return Err(self.broken(
+                world,
+                step,
+                format!("the committed offset is {}", told.offset.unwrap_or(-1)),
+            ));
         }
         let expected: &[String] = match verb {
             Verb::Read { labels, .. } | Verb::Take { labels, .. } => labels,
@@ -432,7 +436,7 @@ impl Stage<'_> {
         if read == expected {
             Ok(())
         } else {
-            Err(self.broken(world, step, format!("it reads [{}]", read.join(" "))))
+            Err(self.broken(world, step, format!("the client read [{}]", read.join(" "))))
         }
     }
 }

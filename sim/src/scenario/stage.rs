@@ -174,6 +174,7 @@ impl<'a> Stage<'a> {
             user: None,
             login: None,
             token_of: None,
+            former_name: None,
             is_program: false,
         };
         for (number, client) in scenario.clients.iter().chain([&admin]).enumerate() {
@@ -314,7 +315,7 @@ impl<'a> Stage<'a> {
     ) -> Result<Vec<NodeId>, Violation> {
         let found: Vec<NodeId> = nodes.iter().flat_map(|nodes| self.nodes(world, nodes)).collect();
         if found.is_empty() {
-            Err(self.broken(world, step, "there is no such machine now"))
+            Err(self.broken(world, step, "no node has this role at this time"))
         } else {
             Ok(found)
         }

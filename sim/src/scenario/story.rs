@@ -39,6 +39,7 @@ pub struct Scenario {
     /// How long steps wait that do not say it.
     pub(super) patience_ms: u64,
     pub(super) script: Vec<Step>,
+    pub(super) renamed: Vec<super::renamed::Renamed>,
 }
 
 impl Scenario {
@@ -124,6 +125,8 @@ pub(crate) struct Topic {
 #[derive(Clone, Debug)]
 pub(crate) struct Client {
     pub(super) name: String,
+    /// Its name before a `renamed` line, which remains its client id.
+    pub(super) former_name: Option<String>,
     pub(super) kind: ClientKind,
     /// How long it waits for connections and answers.
     pub(super) timeout_ms: u64,

@@ -29,7 +29,7 @@ impl Stage<'_> {
             Verb::Send { labels, to, .. } => return self.send(world, step, client, labels, *to),
             Verb::Retry { .. } => match actor_at(world, client).again() {
                 Some(task) => task,
-                None => return Err(self.broken(world, step, "it has sent nothing yet")),
+                None => return Err(self.broken(world, step, "the producer has no batch to retry")),
             },
             Verb::Begin => {
                 let actor = actor_at(world, client);
@@ -45,7 +45,7 @@ impl Stage<'_> {
             Verb::SendOffset { partition, offset } => {
                 let offsets = TopicPartition { topic: OFFSETS_TOPIC.into(), partition: 0 };
                 let Some(node) = leader(world, &offsets) else {
-                    return Err(self.broken(world, step, "nobody coordinates the group now"));
+                    return Err(self.broken(world, step, "the group has no coordinator"));
                 };
                 let is_old =
                     matches!(self.scenario.clients[client].kind, ClientKind::Transactor { is_old: true, .. });
@@ -65,7 +65,13 @@ impl Stage<'_> {
                     labels.iter().map(|label| self.labels.get(label).copied()).collect();
                 match ids.filter(|ids| actor_at(world, client).has_taken(ids)) {
                     Some(ids) => Task::Decide(ids, *decision),
-                    None => return Err(self.broken(world, step, "it was not given all of these")),
+                    None => {
+                        return Err(self.broken(
+                            world,
+                            step,
+                            "the member has not acquired all of these records",
+                        ));
+                    }
                 }
             }
             Verb::Read { labels, .. } => Task::Read { want: labels.len(), until: None },
@@ -154,12 +160,12 @@ impl Stage<'_> {
             _ => to.expect("the parser asks for it"),
         };
         if let Some(label) = labels.iter().find(|label| self.labels.contains_key(*label)) {
-            return Err(self.broken(world, step, format!("there is a record {label:?} already")));
+            return Err(self.broken(world, step, format!("a record named {label:?} was already sent")));
         }
         let now = world.now();
         let actor = actor_at(world, client);
         if actor.is_transactor() && actor.open_transaction().is_none() {
-            return Err(self.broken(world, step, "no transaction was begun"));
+            return Err(self.broken(world, step, "the producer has no open transaction"));
         }
         let ids = actor.draw_records(labels.len());
         if actor.is_program() {

@@ -109,6 +109,7 @@ impl Stage<'_> {
                 user: None,
                 login: None,
                 token_of: None,
+                former_name: None,
                 is_program: false,
             };
             let mut actor = self.actor(&client, 0, world);
@@ -155,7 +156,7 @@ impl Stage<'_> {
         let twice = names(&|id, _| shown.get(id).is_some_and(|times| *times > 1));
         let violation = |check, sentence| Err(Violation::new(check, world.now(), object, sentence));
         if !twice.is_empty() {
-            return violation(Check::Dup, format!("{twice}: there twice"));
+            return violation(Check::Dup, format!("duplicate records: {twice}"));
         }
         let outcome = transaction.outcome;
         match outcome.breaks(!there.is_empty(), missing.is_empty()) {

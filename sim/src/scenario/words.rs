@@ -52,10 +52,10 @@ impl Line {
 /// The lines of a file. A `#` that begins a word begins a comment.
 ///
 /// # Errors
-/// A quote that is not closed, or a tab.
+/// A quote that is not closed.
 pub(crate) fn lines(text: &str) -> Result<Vec<Line>, SyntaxError> {
     let mut lines = Vec::new();
-    for (index, text) in text.lines().enumerate() {
+    for (index, text) in super::normalized(text).replace('\t', " ").lines().enumerate() {
         if let Some(line) = line(index + 1, text)? {
             lines.push(line);
         }
@@ -71,12 +71,13 @@ fn line(number: usize, text: &str) -> Result<Option<Line>, SyntaxError> {
     let (mut at, mut end) = (0, 0);
     while at < characters.len() {
         match characters[at] {
-            '\t' => return Err(error(at, "a tab: indent with spaces")),
             ' ' => at += 1,
             '#' => break,
-            '"' => {
+            // Word processors replace straight quotes with curly ones.
+            open @ ('"' | '\u{201c}') if open == '"' || characters[at..].contains(&'\u{201d}') => {
+                let close = if open == '"' { open } else { '\u{201d}' };
                 let rest = characters[at + 1..].iter();
-                let Some(length) = rest.clone().position(|character| *character == '"') else {
+                let Some(length) = rest.clone().position(|character| *character == close) else {
                     return Err(error(at, "the quote is not closed on this line"));
                 };
                 let text = rest.take(length).collect();
@@ -111,10 +112,12 @@ pub(crate) fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>)
 pub(crate) fn unknown<'a>(kind: &str, wrong: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
     match nearest(wrong, known.iter().copied()) {
-        Some(word) => format!("{wrong:?} is no {kind}; did you mean {word:?}?"),
-        None if known.is_empty() => format!("{wrong:?} is no {kind}; there is none"),
-        None if known.len() <= 16 => format!("{wrong:?} is no {kind}; there are {}", known.join(", ")),
-        None => format!("{wrong:?} is no {kind}"),
+        Some(word) => format!("unknown {kind} {wrong:?}; did you mean {word:?}?"),
+        None if known.is_empty() => format!("unknown {kind} {wrong:?}; none is defined"),
+        None if known.len() <= 16 => {
+            format!("unknown {kind} {wrong:?}; expected one of: {}", known.join(", "))
+        }
+        None => format!("unknown {kind} {wrong:?}"),
     }
 }
 
@@ -155,17 +158,16 @@ mod tests {
     #[test]
     fn what_cannot_be_read_is_told_with_its_place() {
         assert_eq!(lines("a\n  b \"c").unwrap_err().to_string(), "2:5: the quote is not closed on this line");
-        assert_eq!(lines("\ta").unwrap_err().to_string(), "1:1: a tab: indent with spaces");
     }
 
     #[test]
     fn the_nearest_word_is_suggested() {
         assert_eq!(nearest("produecr", ["producer", "consumer"]), Some("producer"));
         assert_eq!(nearest("xyz", ["producer", "consumer"]), None);
-        assert_eq!(unknown("fault", "kil", ["kill", "cut"]), "\"kil\" is no fault; did you mean \"kill\"?");
+        assert_eq!(unknown("fault", "kil", ["kill", "cut"]), "unknown fault \"kil\"; did you mean \"kill\"?");
         assert_eq!(
             unknown("fault", "xxxxxxx", ["kill", "cut"]),
-            "\"xxxxxxx\" is no fault; there are kill, cut"
+            "unknown fault \"xxxxxxx\"; expected one of: kill, cut"
         );
     }
 }

@@ -47,14 +47,14 @@ impl Actor {
 fn in_words(task: &Task, name: &dyn Fn(PartitionId) -> String) -> String {
     match task {
         Task::Nothing => String::new(),
-        Task::Init { .. } => "asks who it is".to_owned(),
+        Task::Init { .. } => "requests a producer id".to_owned(),
         Task::Add(partition) => format!("adds {} to its transaction", name(*partition)),
         Task::Produce(batch) => {
             let records =
                 if batch.count == 1 { "a record".to_owned() } else { format!("{} records", batch.count) };
             match batch.times_sent {
                 0 | 1 => format!("sends {records} to {}", name(batch.partition)),
-                times => format!("sends {records} to {}, for the {times}. time", name(batch.partition)),
+                times => format!("sends {records} to {} (attempt {times})", name(batch.partition)),
             }
         }
         Task::End(true) => "commits its transaction".to_owned(),
@@ -65,30 +65,30 @@ fn in_words(task: &Task, name: &dyn Fn(PartitionId) -> String) -> String {
         }
         Task::Read { .. } => "reads".to_owned(),
         Task::FindOffset(partition, _) | Task::Resume(partition) => {
-            format!("asks for the committed offset of {}", name(*partition))
+            format!("fetches the committed offset of {}", name(*partition))
         }
         Task::Join | Task::Sync(_) => "joins its group".to_owned(),
         Task::Beat(Some(0)) => "joins its group".to_owned(),
         Task::Beat(Some(_)) => "leaves its group".to_owned(),
-        Task::Take { partition, .. } => format!("asks for records of {}", name(*partition)),
-        Task::Decide(..) => "says what has become of its records".to_owned(),
-        Task::Flush => "sends what it has".to_owned(),
+        Task::Take { partition, .. } => format!("fetches records of {}", name(*partition)),
+        Task::Decide(..) => "acknowledges its records".to_owned(),
+        Task::Flush => "flushes its records".to_owned(),
         Task::Carry(partition, to) => format!("moves {partition} to {to}"),
         Task::Upgrade(feature, version) => format!("upgrades {feature} to {version}"),
-        Task::Vote(node, true) => format!("lets n{node} vote"),
-        Task::Vote(node, false) => format!("lets n{node} not vote any more"),
-        Task::Rule(rule) => format!("makes a rule for {}", rule.principal),
-        Task::Forget(user) => format!("takes back all rules for {user}"),
-        Task::User(name, true) => format!("lets {name} log in"),
+        Task::Vote(node, true) => format!("adds n{node} as a voter"),
+        Task::Vote(node, false) => format!("removes n{node} as a voter"),
+        Task::Rule(rule) => format!("adds an ACL for {}", rule.principal),
+        Task::Forget(user) => format!("removes all ACLs of {user}"),
+        Task::User(name, true) => format!("creates the user {name}"),
         Task::User(name, false) => format!("removes the user {name}"),
-        Task::Token(_) => "asks for a delegation token".to_owned(),
-        Task::Limit(client, per_second) => format!("limits {client} to {per_second} bytes a second"),
+        Task::Token(_) => "requests a delegation token".to_owned(),
+        Task::Limit(client, per_second) => format!("limits {client} to {per_second} bytes per second"),
         Task::Beat(None) | Task::Heartbeat => "sends a heartbeat".to_owned(),
         Task::Leave => "leaves its group".to_owned(),
         Task::Create { topic, .. } => format!("creates {topic}"),
         Task::Alter { topic, key, value } => format!("sets {key}={value} of {topic}"),
-        Task::Elect(partition) => format!("asks for an election of {partition}"),
+        Task::Elect(partition) => format!("requests a leader election for {partition}"),
         Task::Delete(partition, offset) => format!("deletes {} below {offset}", name(*partition)),
-        Task::Move(partition, _) => format!("moves {partition}"),
+        Task::Move(partition, _) => format!("reassigns {partition}"),
     }
 }

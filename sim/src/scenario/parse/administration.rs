@@ -78,7 +78,7 @@ impl Names<'_> {
         let column = reader.column();
         match self.nodes(reader)? {
             Nodes::Node(node) => Ok(node),
-            _ => Err(reader.line.error(column, "name machines here: n0, n1 ...")),
+            _ => Err(reader.line.error(column, "expected a node name such as n0")),
         }
     }
 
@@ -90,13 +90,13 @@ impl Names<'_> {
         };
         let word = reader.word("a setting")?;
         let Some((key, value)) = word.text.split_once('=') else {
-            return reader.wrong(word, format!("expected KEY=VALUE, not {:?}", word.text));
+            return reader.wrong(word, format!("expected KEY=VALUE, found {:?}", word.text));
         };
         if !TOPIC_KEYS.contains(&key) {
-            return reader.wrong(word, unknown("setting of a topic", key, TOPIC_KEYS.iter().copied()));
+            return reader.wrong(word, unknown("topic setting", key, TOPIC_KEYS.iter().copied()));
         }
         if reader.peek().is_some_and(|word| word.text != "and") {
-            return reader.error("one setting at a time: KEY=VALUE");
+            return reader.error("a step can alter only one setting");
         }
         Ok(Verb::Alter { topic: topic.name.clone(), key: key.to_owned(), value: value.to_owned() })
     }
@@ -123,7 +123,7 @@ impl Names<'_> {
                 Operation::ALL.iter().map(|operation| operation.name().to_lowercase()).collect();
             return reader.wrong(word, unknown("operation", &word.text, known.iter().map(String::as_str)));
         };
-        let name = reader.word("a topic, or a beginning with *")?.text.as_str();
+        let name = reader.word("a topic, or a prefix followed by *")?.text.as_str();
         let (pattern, name) = match name.strip_suffix('*') {
             Some(beginning) if !beginning.is_empty() => (PatternType::Prefixed, beginning),
             _ => (PatternType::Literal, name),

@@ -23,7 +23,7 @@ impl Head<'_> {
         let name = reader.word("the client's name")?;
         let is_taken = self.scenario.clients.iter().any(|client| client.name == name.text);
         if is_taken || name.text.strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok()) {
-            return reader.wrong(name, "something else is called so");
+            return reader.wrong(name, "this name is already in use");
         }
         let (mut timeout_ms, mut request_ms) = (3_000, None);
         let (mut user, mut is_program) = (None, kind == "worker");
@@ -59,7 +59,7 @@ impl Head<'_> {
                         "token" => {
                             let is_known = others.iter().any(|client| client.name == value);
                             token_of = Some(value.to_owned()).filter(|_| is_known);
-                            token_of.as_ref().ok_or_else(|| "a client that stands above".to_owned())?;
+                            token_of.as_ref().ok_or_else(|| "a client that is declared above".to_owned())?;
                         }
                         "client" => is_program = one_of(value, CLIENTS)?,
                         "user" => user = Some(value.to_owned()),
@@ -129,16 +129,26 @@ impl Head<'_> {
             }
         };
         let name = name.text.clone();
-        let client = Client { name, kind, timeout_ms, request_ms, user, login, token_of, is_program };
+        let client = Client {
+            name,
+            kind,
+            timeout_ms,
+            request_ms,
+            user,
+            login,
+            token_of,
+            is_program,
+            former_name: None,
+        };
         self.scenario.clients.push(client);
         Ok(())
     }
 
     pub(super) fn load(&mut self, reader: &mut Reader<'_>) -> Read<()> {
-        let kind = reader.word("what kind of client")?;
+        let kind = reader.word("a client type")?;
         let known = ["producer", "consumer", "transactor", "member", "committer"];
         if !known.contains(&kind.text.as_str()) {
-            return reader.wrong(kind, unknown("kind of client", &kind.text, known));
+            return reader.wrong(kind, unknown("client type", &kind.text, known));
         }
         reader.keyword(if kind.text == "producer" || kind.text == "transactor" { "to" } else { "of" })?;
         let mut partitions: Vec<PartitionId> = Vec::new();
@@ -147,7 +157,7 @@ impl Head<'_> {
             partitions.push(reader.partition_named(&self.scenario, word)?);
         }
         if partitions.is_empty() {
-            return reader.error("name at least one partition");
+            return reader.error("expected at least one partition");
         }
         let (mut acks, mut is_idempotent, mut records, mut pause_ms) = (-1, None, 100_000, 20);
         let (mut is_old, mut transactions, mut limit_ms) = (false, 100_000, 60_000);
@@ -208,10 +218,10 @@ fn options(
     reader.keyword("with")?;
     for (word, key, value) in reader.settings()? {
         if !known.contains(&key.as_str()) {
-            return reader.wrong(&word, unknown("option of this client", &key, known.iter().copied()));
+            return reader.wrong(&word, unknown("client option", &key, known.iter().copied()));
         }
         if let Err(expected) = set(&key, &value) {
-            return reader.wrong(&word, format!("{key} is {value:?}; expected {expected}"));
+            return reader.wrong(&word, format!("invalid value {value:?} for {key}; expected {expected}"));
         }
     }
     Ok(())
@@ -227,5 +237,5 @@ fn truth(value: &str) -> Result<bool, String> {
 }
 
 fn millis(value: &str) -> Result<u64, String> {
-    duration(value).map(|nanos| nanos / 1_000_000).ok_or_else(|| "a duration like 500ms".to_owned())
+    duration(value).map(|nanos| nanos / 1_000_000).ok_or_else(|| "a duration such as 500ms".to_owned())
 }

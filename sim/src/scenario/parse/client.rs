@@ -6,22 +6,24 @@ use super::super::story::{Action, ClientKind, Decision, Hears, Nodes, Protocol, 
 use super::super::words::{Word, unknown};
 use super::administration::ADMINISTRATION;
 use super::script::KEYWORDS;
-use super::{Names, Read, Reader};
+use super::{Names, Read, Reader, aliases};
 
 impl Names<'_> {
     /// `CLIENT VERB ... [and hears WHAT]`
     pub(super) fn client(&self, reader: &mut Reader<'_>, word: &Word, waits: bool) -> Read<Action> {
-        if ADMINISTRATION.contains(&word.text.as_str()) {
-            return self.administration(reader, &word.text, waits);
+        let keyword = self.step_keyword(&word.text);
+        if ADMINISTRATION.contains(&keyword) {
+            return self.administration(reader, keyword, waits);
         }
         let clients = &self.scenario.clients;
         let Some(client) = clients.iter().position(|client| client.name == word.text) else {
             let known = clients.iter().map(|client| client.name.as_str()).chain(KEYWORDS.iter().copied());
-            let kind = if waits { "client, and no step either" } else { "client" };
+            let known = known.chain(aliases::STEPS.iter().map(|(alias, _)| *alias));
+            let kind = if waits { "client or step" } else { "client" };
             return reader.wrong(word, unknown(kind, &word.text, known));
         };
-        let verb = reader.word("what it does")?;
-        if verb.text == "hears" {
+        let verb = reader.word("an action")?;
+        if matches!(verb.text.as_str(), "receives" | "hears") {
             let hears = self.hears(reader)?;
             reader.end()?;
             return Ok(Action::Client { client, verb: Verb::Hear, hears, waits: true });
@@ -47,7 +49,9 @@ impl Names<'_> {
     pub(super) fn and_hears(&self, reader: &mut Reader<'_>) -> Read<Hears> {
         let mut hears = Hears::Success;
         if reader.take("and") {
-            reader.keyword("hears")?;
+            if !reader.take("hears") {
+                reader.keyword("receives")?;
+            }
             hears = self.hears(reader)?;
         }
         reader.end()?;
@@ -81,7 +85,7 @@ impl Names<'_> {
             reader.next += 1;
             labels.push(word.text.clone());
         }
-        if labels.is_empty() { reader.error("name at least one record") } else { Ok(labels) }
+        if labels.is_empty() { reader.error("expected at least one record name") } else { Ok(labels) }
     }
 
     fn producer(&self, reader: &mut Reader<'_>, verb: &Word) -> Read<Verb> {
@@ -90,8 +94,8 @@ impl Names<'_> {
             "retries" => Ok(Verb::Retry { via: self.via(reader)? }),
             "creates" => self.creation(reader),
             other => {
-                let known = ["sends", "retries", "creates", "hears"];
-                reader.wrong(verb, unknown("thing a producer does", other, known))
+                let known = ["sends", "retries", "creates", "receives", "hears"];
+                reader.wrong(verb, unknown("producer action", other, known))
             }
         }
     }
@@ -102,6 +106,7 @@ impl Names<'_> {
             "restarts" => Ok(Verb::Restart),
             "commits" => Ok(Verb::End { commit: true }),
             "aborts" => Ok(Verb::End { commit: false }),
+            "cancels" => Ok(Verb::LetGo),
             "lets" => {
                 reader.keyword("go")?;
                 Ok(Verb::LetGo)
@@ -119,8 +124,11 @@ impl Names<'_> {
                 Ok(Verb::Send { labels, to, via: self.via(reader)? })
             }
             other => {
-                let known = ["begins", "sends", "retries", "commits", "aborts", "restarts", "lets", "hears"];
-                reader.wrong(verb, unknown("thing a transactor does", other, known))
+                let known = [
+                    "begins", "sends", "retries", "commits", "aborts", "restarts", "cancels", "lets",
+                    "receives", "hears",
+                ];
+                reader.wrong(verb, unknown("transactional producer action", other, known))
             }
         }
     }
@@ -134,13 +142,14 @@ impl Names<'_> {
                 }
                 Ok(Verb::ReadNothing { ms, via: self.via(reader)? })
             }
-            "reads" if reader.take("on") => {
+            "reads" | "polls" if verb.text == "polls" || reader.take("on") => {
                 let ms = if reader.take("for") { reader.duration_ms()? } else { 500 };
                 Ok(Verb::ReadOn { ms })
             }
             "resumes" => Ok(Verb::Resume),
             "commits" if reader.peek().is_none_or(|word| word.text == "and") => Ok(Verb::CommitRead),
             "reads" => Ok(Verb::Read { labels: Self::labels(reader)?, via: self.via(reader)? }),
+            "rewinds" => Ok(Verb::StartOver),
             "starts" => {
                 reader.keyword("over")?;
                 Ok(Verb::StartOver)
@@ -150,7 +159,7 @@ impl Names<'_> {
                 reader.keyword("offset")?;
                 let stable = reader.take("stable");
                 let none = reader.take("none");
-                let offset = if none { None } else { Some(reader.number("an offset, or none,")?) };
+                let offset = if none { None } else { Some(reader.number("an offset or none")?) };
                 Ok(Verb::FindOffset { partition, offset, stable })
             }
             "creates" => self.creation(reader),
@@ -161,8 +170,11 @@ impl Names<'_> {
                 Ok(Verb::Token { ms: reader.duration_ms()? })
             }
             other => {
-                let known = ["reads", "starts", "resumes", "commits", "finds", "creates", "gets", "hears"];
-                reader.wrong(verb, unknown("thing a consumer does", other, known))
+                let known = [
+                    "reads", "polls", "rewinds", "starts", "resumes", "commits", "finds", "creates", "gets",
+                    "receives", "hears",
+                ];
+                reader.wrong(verb, unknown("consumer action", other, known))
             }
         }
     }
@@ -188,8 +200,8 @@ impl Names<'_> {
                 Ok(Verb::CommitOffset { partition: reader.partition(self.scenario)?, offset })
             }
             other => {
-                let known = ["joins", "heartbeats", "commits", "leaves", "owns", "hears"];
-                reader.wrong(verb, unknown("thing a member does", other, known))
+                let known = ["joins", "heartbeats", "commits", "leaves", "owns", "receives", "hears"];
+                reader.wrong(verb, unknown("group member action", other, known))
             }
         }
     }
@@ -216,9 +228,18 @@ impl Names<'_> {
             "releases" => Decision::Release,
             "rejects" => Decision::Reject,
             other => {
-                let known =
-                    ["joins", "takes", "accepts", "releases", "rejects", "heartbeats", "leaves", "hears"];
-                return reader.wrong(verb, unknown("thing a member of a share group does", other, known));
+                let known = [
+                    "joins",
+                    "takes",
+                    "accepts",
+                    "releases",
+                    "rejects",
+                    "heartbeats",
+                    "leaves",
+                    "receives",
+                    "hears",
+                ];
+                return reader.wrong(verb, unknown("share group member action", other, known));
             }
         };
         Ok(Verb::Decide { labels: Self::labels(reader)?, decision })
@@ -230,8 +251,10 @@ impl Names<'_> {
             "reads" => Ok(Verb::Read { labels: vec![reader.word("a record")?.text.clone()], via: None }),
             "commits" => Ok(Verb::End { commit: true }),
             "aborts" => Ok(Verb::End { commit: false }),
-            other => reader
-                .wrong(verb, unknown("thing a worker does", other, ["reads", "commits", "aborts", "hears"])),
+            other => reader.wrong(
+                verb,
+                unknown("worker action", other, ["reads", "commits", "aborts", "receives", "hears"]),
+            ),
         }
     }
 }

@@ -6,7 +6,7 @@ use super::super::story::{Condition, Ends, Mark, Nodes};
 use super::super::words::unknown;
 use super::{Names, Read, Reader};
 
-const BEHIND_NODE: &[&str] = &["leads", "follows", "has", "is", "says"];
+const BEHIND_NODE: &[&str] = &["leads", "follows", "has", "is", "receives", "logs", "says"];
 
 impl Names<'_> {
     /// Conditions with `and` between them.
@@ -22,9 +22,14 @@ impl Names<'_> {
         if reader.take("not") {
             return Ok(Condition::Not(Box::new(self.one(reader)?)));
         }
-        if reader.take("somebody") {
+        let is_some_broker = reader.is_at("some")
+            && reader.line.words.get(reader.next + 1).is_some_and(|word| word.text == "broker");
+        if is_some_broker {
+            reader.next += 2;
+        }
+        if is_some_broker || reader.take("somebody") {
             let mut but = Vec::new();
-            if reader.take("but") {
+            if reader.take("except") || reader.take("but") {
                 but = self.node_list(reader)?;
             }
             reader.keyword("leads")?;
@@ -45,11 +50,11 @@ impl Names<'_> {
         if let Some(seen) = self.record_seen(reader)? {
             return Ok(seen);
         }
-        if reader.take("excused") {
-            let word = reader.word("a kind of excuse")?;
+        if reader.take("allowed-loss") || reader.take("excused") {
+            let word = reader.word("a cause of allowed data loss")?;
             let known = crate::ledger::Excuse::ALL.map(crate::ledger::Excuse::slug);
             if !known.contains(&word.text.as_str()) {
-                return reader.wrong(word, unknown("excuse", &word.text, known));
+                return reader.wrong(word, unknown("cause of allowed data loss", &word.text, known));
             }
             return Ok(Condition::Excused(word.text.clone(), reader.number("a number of records")?));
         }
@@ -70,19 +75,24 @@ impl Names<'_> {
             if let Some(seen) = self.client_seen(reader, client)? {
                 return Ok(seen);
             }
-            reader.keyword("is")?;
-            reader.keyword("answered")?;
+            if reader.take("is") {
+                reader.keyword("answered")?;
+            } else {
+                reader.keyword("receives")?;
+                reader.keyword("response")?;
+            }
             return Ok(Condition::Answered { whom: Ends::Client(client), api: reader.api()? });
         }
         let node = self.nodes_named(reader, word)?;
-        let verb = reader.word("what is so")?;
+        let verb = reader.word("a node condition")?;
         match verb.text.as_str() {
             "leads" => Ok(Condition::Leads(node, reader.any_partition(self.scenario)?)),
             "follows" => Ok(Condition::Follows(node, reader.any_partition(self.scenario)?)),
-            "says" => Ok(Condition::Says(node, reader.quoted("what it says")?)),
+            "logs" | "says" => Ok(Condition::Says(node, reader.quoted("the text")?)),
+            "receives" => self.receives(reader, node),
             "has" => self.has(reader, node),
             "is" => self.is(reader, node),
-            other => reader.wrong(verb, unknown("thing a machine does", other, BEHIND_NODE.iter().copied())),
+            other => reader.wrong(verb, unknown("node condition", other, BEHIND_NODE.iter().copied())),
         }
     }
 
@@ -100,6 +110,17 @@ impl Names<'_> {
         Ok(Condition::Has(node, mark, partition, reader.number("an offset")?))
     }
 
+    /// `receives request API [from HOST]`, `receives response API`
+    fn receives(&self, reader: &mut Reader<'_>, node: Nodes) -> Read<Condition> {
+        if reader.take("response") {
+            return Ok(Condition::Answered { whom: Ends::Nodes(node), api: reader.api()? });
+        }
+        reader.keyword("request")?;
+        let api = reader.api()?;
+        let by = if reader.take("from") { self.ends(reader, &[])?.pop() } else { None };
+        Ok(Condition::Asked { node, api, by })
+    }
+
     fn is(&self, reader: &mut Reader<'_>, node: Nodes) -> Read<Condition> {
         let word = reader.word("ready, down, asked or answered")?;
         match word.text.as_str() {
@@ -114,8 +135,7 @@ impl Names<'_> {
                 Ok(Condition::Asked { node, api, by })
             }
             "answered" => Ok(Condition::Answered { whom: Ends::Nodes(node), api: reader.api()? }),
-            other => reader
-                .wrong(word, unknown("state of a machine", other, ["ready", "down", "asked", "answered"])),
+            other => reader.wrong(word, unknown("node state", other, ["ready", "down", "asked", "answered"])),
         }
     }
 }

@@ -4,9 +4,10 @@ use klamm_core::config::{Config, Roles, Settings};
 use klamm_core::flaw::Flaw;
 use klamm_core::types::TopicPartition;
 
+use super::super::renamed::Renamed;
 use super::super::story::{Expects, Report, Scenario, Topic};
 use super::super::words::{Line, SyntaxError, Word, unknown};
-use super::{Read, Reader};
+use super::{Read, Reader, aliases};
 use crate::checkers::Check;
 use crate::disk::Latency;
 use crate::network::NetworkConfig;
@@ -32,6 +33,7 @@ const KEYWORDS: &[&str] = &[
     "expect",
     "with",
     "script",
+    "renamed",
 ];
 
 /// Bounds short enough that a story is told in seconds, and longer than a healthy network and disk take.
@@ -75,13 +77,13 @@ pub(super) fn read(name: &str, area: &str, text: &str, lines: &[Line], script: &
         if line.indent > 0 {
             if !in_teaches {
                 return Err(
-                    line.error(line.indent + 1, "only what a scenario teaches goes on in indented lines")
+                    line.error(line.indent + 1, "unexpected indentation; before the script, only the description may continue on indented lines")
                 );
             }
             head.scenario.teaches = format!("{} {}", head.scenario.teaches, line.text);
             continue;
         }
-        in_teaches = line.words[0].text == "teaches";
+        in_teaches = aliases::original(aliases::HEADER, &line.words[0].text) == "teaches";
         head.read_line(line)?;
     }
     head.finish(script)
@@ -105,6 +107,7 @@ fn empty(name: &str, area: &str, text: &str) -> Scenario {
         loads: Vec::new(),
         patience_ms: 15_000,
         script: Vec::new(),
+        renamed: Vec::new(),
     }
 }
 
@@ -117,7 +120,8 @@ impl<'a> Head<'a> {
     fn read_line(&mut self, line: &'a Line) -> Read<()> {
         let mut reader = Reader::new(line);
         let word = reader.word("a keyword")?;
-        match word.text.as_str() {
+        let keyword = aliases::original(aliases::HEADER, &word.text);
+        match keyword {
             "title" => self.scenario.title = rest(line),
             "teaches" => self.scenario.teaches = rest(line),
             "machines" => self.machines(&mut reader, Roles::BOTH)?,
@@ -143,7 +147,7 @@ impl<'a> Head<'a> {
             }
             "topic" => self.topic(&mut reader)?,
             "producer" | "consumer" | "transactor" | "member" | "worker" => {
-                self.client(&mut reader, &word.text)?
+                self.client(&mut reader, keyword)?
             }
             "load" => self.load(&mut reader)?,
             "patience" => {
@@ -155,7 +159,15 @@ impl<'a> Head<'a> {
                 reader.end()?;
             }
             "with" => self.with(&mut reader)?,
-            other => return reader.wrong(word, unknown("keyword", other, KEYWORDS.iter().copied())),
+            "renamed" => {
+                for (word, old, new) in reader.settings()? {
+                    self.scenario.renamed.push(Renamed { old, new, position: (line.number, word.column) });
+                }
+            }
+            other => {
+                let known = KEYWORDS.iter().copied().chain(aliases::HEADER.iter().map(|(alias, _)| *alias));
+                return reader.wrong(word, unknown("keyword", other, known));
+            }
         }
         Ok(())
     }
@@ -164,12 +176,12 @@ impl<'a> Head<'a> {
         while let Some(word) = reader.peek() {
             let due = format!("n{}", self.scenario.machines.len());
             if word.text != due {
-                return reader.error(format!("machines are named in their order; {due:?} is next"));
+                return reader.error(format!("nodes must be named n0, n1, ... in order; expected {due:?}"));
             }
             reader.next += 1;
             self.scenario.machines.push(roles);
         }
-        if self.scenario.machines.is_empty() { reader.error("name at least one machine") } else { Ok(()) }
+        if self.scenario.machines.is_empty() { reader.error("expected at least one node") } else { Ok(()) }
     }
 
     fn disk(&mut self, reader: &mut Reader<'_>) -> Read<()> {
@@ -182,7 +194,7 @@ impl<'a> Head<'a> {
             "name" => &mut disk.name,
             other => {
                 return reader
-                    .wrong(what, unknown("step of a disk", other, ["read", "write", "sync", "name"]));
+                    .wrong(what, unknown("disk operation", other, ["read", "write", "sync", "name"]));
             }
         };
         *place = span(reader)?;
@@ -195,7 +207,7 @@ impl<'a> Head<'a> {
         if reader.take("of") {
             partitions = reader.number("a number of partitions")?;
             if !(1..=8).contains(&partitions) {
-                return reader.error("a topic has 1 to 8 partitions here");
+                return reader.error("a topic in a scenario must have 1 to 8 partitions");
             }
         }
         reader.keyword("on")?;
@@ -204,7 +216,9 @@ impl<'a> Head<'a> {
             reader.next += 1;
             let node: Option<usize> = word.text.strip_prefix('n').and_then(|number| number.parse().ok());
             match node.filter(|node| self.scenario.machines.get(*node).is_some_and(|roles| roles.broker)) {
-                Some(node) if replicas.contains(&node) => return reader.wrong(word, "it stands here twice"),
+                Some(node) if replicas.contains(&node) => {
+                    return reader.wrong(word, "this broker is listed twice");
+                }
                 Some(node) => replicas.push(node),
                 None => {
                     let brokers =
@@ -216,13 +230,13 @@ impl<'a> Head<'a> {
             }
         }
         if replicas.is_empty() {
-            return reader.error("a topic needs a replica");
+            return reader.error("a topic needs at least one replica");
         }
         let mut settings = Vec::new();
         if reader.take("with") {
             for (word, key, value) in reader.settings()? {
                 if !TOPIC_KEYS.contains(&key.as_str()) {
-                    let message = unknown("setting of a topic", &key, TOPIC_KEYS.iter().copied());
+                    let message = unknown("topic setting", &key, TOPIC_KEYS.iter().copied());
                     return reader.wrong(&word, message);
                 }
                 settings.push((key, value));
@@ -241,16 +255,16 @@ impl<'a> Head<'a> {
     fn with(&mut self, reader: &mut Reader<'_>) -> Read<()> {
         let mut flaws = Vec::new();
         while !reader.is_at("expect") {
-            let word = reader.word("a flaw")?;
+            let word = reader.word("the name of an injected bug")?;
             let known = Flaw::ALL.iter().map(|flaw| flaw.slug());
             match Flaw::from_slug(&word.text) {
                 Some(flaw) => flaws.push(flaw),
-                None => return reader.wrong(word, unknown("flaw", &word.text, known)),
+                None => return reader.wrong(word, unknown("injected bug", &word.text, known)),
             }
         }
         reader.keyword("expect")?;
         let Some(report) = report(reader)? else {
-            return reader.error("a flaw that nobody notices is nothing to expect; name a check");
+            return reader.error("an injected bug must cause a violation; name the check that detects it");
         };
         reader.end()?;
         self.scenario.expects.flawed.extend(flaws.into_iter().map(|flaw| (flaw, report.clone())));
@@ -258,16 +272,16 @@ impl<'a> Head<'a> {
     }
 
     fn finish(mut self, script: &Line) -> Read<Scenario> {
-        let missing = |what: &str| Err(script.error(1, format!("before the script, {what} is missing")));
+        let missing = |what: &str| Err(script.error(1, format!("missing {what} before the script")));
         if self.scenario.title.is_empty() {
-            return missing("a line \"title\"");
+            return missing("\"title\" line");
         }
         if self.scenario.teaches.is_empty() {
-            return missing("a line \"teaches\"");
+            return missing("\"description\" line");
         }
         let roles = &self.scenario.machines;
         if !roles.iter().any(|roles| roles.broker) || !roles.iter().any(|roles| roles.controller) {
-            return missing("a line \"machines\" (or \"brokers\" and \"controllers\")");
+            return missing("\"nodes\" line (or \"brokers\" and \"controllers\" lines)");
         }
         let brokers = roles.iter().filter(|roles| roles.broker).count();
         let factor = i16::try_from(brokers.min(3)).expect("small");
@@ -283,7 +297,7 @@ impl<'a> Head<'a> {
             match Settings::from_properties(config, [(&key, &value)]) {
                 Ok(settings) if settings.unknown.is_empty() => self.scenario.config = settings.config,
                 Ok(_) => {
-                    return error(unknown("key of the configuration", &key, CONFIG_KEYS.iter().copied()));
+                    return error(unknown("configuration key", &key, CONFIG_KEYS.iter().copied()));
                 }
                 Err(errors) => {
                     let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
@@ -349,18 +363,18 @@ pub(super) const TOPIC_KEYS: &[&str] = &[
 fn span(reader: &mut Reader<'_>) -> Read<(u64, u64)> {
     let low = reader.duration()?;
     let high = if reader.take("to") { reader.duration()? } else { low };
-    if low > high { reader.error("from the shorter one to the longer one") } else { Ok((low, high)) }
+    if low > high { reader.error("the shorter duration must come first") } else { Ok((low, high)) }
 }
 
 /// `holds`, or checks and what they have to be about.
 fn report(reader: &mut Reader<'_>) -> Read<Option<Report>> {
-    if reader.take("holds") {
+    if reader.take("holds") || reader.take("no-violation") {
         return Ok(None);
     }
     let mut checks = Vec::new();
     loop {
-        let word = reader.word("\"holds\" or a check")?;
-        let known = Check::ALL.iter().map(|check| check.code()).chain(["holds"]);
+        let word = reader.word("\"no-violation\" or a check")?;
+        let known = Check::ALL.iter().map(|check| check.code()).chain(["no-violation", "holds"]);
         match Check::ALL.iter().find(|check| check.code() == word.text) {
             Some(check) => checks.push(*check),
             None => return reader.wrong(word, unknown("check", &word.text, known)),
@@ -369,6 +383,6 @@ fn report(reader: &mut Reader<'_>) -> Read<Option<Report>> {
             break;
         }
     }
-    let text = if reader.take("about") { reader.quoted("what the check is about")? } else { String::new() };
+    let text = if reader.take("about") { reader.quoted("the text of the violation")? } else { String::new() };
     Ok(Some(Report { checks, text }))
 }

@@ -5,7 +5,7 @@ use klamm_core::edge::ListenerKind;
 use super::super::story::{Action, Fault, Harm, Scenario, Step};
 use super::super::words::{Line, unknown};
 use super::administration::ADMINISTRATION;
-use super::{Names, Read, Reader};
+use super::{Names, Read, Reader, aliases};
 use crate::faults::{Mix, Wanted};
 
 /// Words that begin a step, beside the names of clients.
@@ -65,7 +65,7 @@ fn block(names: &mut Names<'_>, lines: &[Line], is_inner: bool) -> Read<Vec<Step
         let line = &lines[at];
         if line.indent != first.indent {
             let message = format!(
-                "this step begins in column {}, those before it in {}",
+                "inconsistent indentation: this step starts in column {}, the previous ones in column {}",
                 line.indent + 1,
                 first.indent + 1
             );
@@ -76,25 +76,28 @@ fn block(names: &mut Names<'_>, lines: &[Line], is_inner: bool) -> Read<Vec<Step
         let mut reader = Reader::new(line);
         let action = if reader.take("when") {
             if is_inner {
-                return Err(line.error(line.indent + 1, "a \"when\" has no other \"when\" in it"));
+                return Err(line.error(line.indent + 1, "\"when\" blocks cannot be nested"));
             }
             let condition = names.condition(&mut reader)?;
             reader.end()?;
             if inner.is_empty() {
-                return Err(line.error(line.end, "what happens then stands below, indented"));
+                return Err(line.error(line.end, "expected indented steps below \"when\""));
             }
             Action::When(condition, block(names, inner, true)?)
         } else {
             if let Some(line) = inner.first() {
-                return Err(line.error(line.indent + 1, "only a \"when\" has steps below it"));
+                return Err(
+                    line.error(line.indent + 1, "unexpected indentation; only \"when\" has indented steps")
+                );
             }
             let action = names.action(&mut reader)?;
             let waits =
                 matches!(&action, Action::Wait(_) | Action::Until(..) | Action::Client { waits: true, .. });
             if is_inner && waits {
-                return Err(
-                    line.error(line.indent + 1, "what happens at once cannot wait; begin with \"meanwhile\"")
-                );
+                return Err(line.error(
+                    line.indent + 1,
+                    "a step in a \"when\" block cannot wait; start a client step with \"meanwhile\"",
+                ));
             }
             action
         };
@@ -105,10 +108,16 @@ fn block(names: &mut Names<'_>, lines: &[Line], is_inner: bool) -> Read<Vec<Step
 }
 
 impl Names<'_> {
+    /// The keyword that the first word of a step means, unless it is the name of a client.
+    pub(super) fn step_keyword<'w>(&self, word: &'w str) -> &'w str {
+        let is_client = self.scenario.clients.iter().any(|client| client.name == word);
+        if is_client { word } else { aliases::original(aliases::STEPS, word) }
+    }
+
     fn action(&mut self, reader: &mut Reader<'_>) -> Read<Action> {
         let word = reader.word("a step")?;
         let is_client = self.scenario.clients.iter().any(|client| client.name == word.text);
-        let fault = match word.text.as_str() {
+        let fault = match self.step_keyword(&word.text) {
             "let" => return self.naming(reader),
             "wait" if reader.take("until") => {
                 let condition = self.condition(reader)?;
@@ -129,7 +138,7 @@ impl Names<'_> {
             "moment" if !is_client => {
                 let name = reader.word("a name for this moment")?;
                 if self.moments.contains(&name.text) {
-                    return reader.wrong(name, "another moment is called so");
+                    return reader.wrong(name, "another moment has this name");
                 }
                 self.moments.push(name.text.clone());
                 reader.end()?;
@@ -169,7 +178,7 @@ impl Names<'_> {
                     reader.next += 1;
                     if !self.harms.contains(&word.text) {
                         let known = self.harms.iter().map(String::as_str);
-                        return reader.wrong(word, unknown("name of a trouble", &word.text, known));
+                        return reader.wrong(word, unknown("network fault", &word.text, known));
                     }
                     name = Some(word.text.clone());
                 }
@@ -183,7 +192,7 @@ impl Names<'_> {
                 reader.keyword("of")?;
                 let nodes = self.node_list(reader)?;
                 reader.keyword("by")?;
-                Fault::SlowDisk(nodes, reader.number("how many times as slow")?)
+                Fault::SlowDisk(nodes, reader.number("a slowdown factor")?)
             }
             "fail" => {
                 let word = reader.word("writes or syncs")?;
@@ -191,8 +200,7 @@ impl Names<'_> {
                     "writes" => Fault::FailWrites,
                     "syncs" => Fault::FailSyncs,
                     other => {
-                        return reader
-                            .wrong(word, unknown("step of a disk that fails", other, ["writes", "syncs"]));
+                        return reader.wrong(word, unknown("disk operation", other, ["writes", "syncs"]));
                     }
                 };
                 reader.keyword("of")?;
@@ -230,7 +238,7 @@ impl Names<'_> {
         let is_client = self.scenario.clients.iter().any(|client| client.name == name.text);
         let is_machine = name.text.strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());
         if is_client || is_machine || KEYWORDS.contains(&name.text.as_str()) {
-            return reader.wrong(name, "something else is called so");
+            return reader.wrong(name, "this name is already in use");
         }
         reader.keyword("be")?;
         let nodes = self.nodes(reader)?;
@@ -250,7 +258,7 @@ impl Names<'_> {
         let harm = match harm {
             Harm::Delay(_) => {
                 reader.keyword("by")?;
-                Harm::Delay(reader.number("how many times as long")?)
+                Harm::Delay(reader.number("a latency factor")?)
             }
             other => other,
         };
@@ -261,14 +269,13 @@ impl Names<'_> {
                 "controllers" => ListenerKind::Controller,
                 "brokers" => ListenerKind::Broker,
                 other => {
-                    return reader
-                        .wrong(word, unknown("kind of listener", other, ["controllers", "brokers"]));
+                    return reader.wrong(word, unknown("listener type", other, ["controllers", "brokers"]));
                 }
             });
         }
         let mut name = None;
         if reader.take("as") {
-            let given = reader.word("a name for it")?.text.clone();
+            let given = reader.word("a name for the fault")?.text.clone();
             self.harms.push(given.clone());
             name = Some(given);
         }
@@ -277,18 +284,18 @@ impl Names<'_> {
 
     /// `hold request API from A to B [times N]`, `lose answer API from A to B`
     fn packet(&self, reader: &mut Reader<'_>, loses: bool) -> Read<Fault> {
-        let word = reader.word("request or answer")?;
+        let word = reader.word("request or response")?;
         let is_answer = match word.text.as_str() {
             "request" => false,
-            "answer" => true,
-            other => return reader.wrong(word, unknown("kind of packet", other, ["request", "answer"])),
+            "response" | "answer" => true,
+            other => return reader.wrong(word, unknown("message type", other, ["request", "response"])),
         };
         let api = reader.api()?;
         reader.keyword("from")?;
         let from = self.ends(reader, &[])?;
         reader.keyword("to")?;
         let to = self.ends(reader, &from)?;
-        let times = if reader.take("times") { reader.number("a number of times")? } else { 1 };
+        let times = if reader.take("times") { reader.number("a count")? } else { 1 };
         Ok(Fault::Packet { loses, is_answer, api, from, to, times })
     }
 }

@@ -10,7 +10,7 @@ use super::{Names, Read, Reader};
 /// Words that end a list of records.
 const BEHIND_RECORDS: [&str; 5] = ["and", "then", "within", "twice", "before"];
 
-const MEASURES: [&str; 13] = [
+const MEASURES: [&str; 14] = [
     "leader",
     "isr",
     "epoch",
@@ -22,6 +22,7 @@ const MEASURES: [&str; 13] = [
     "acknowledged",
     "lost",
     "number",
+    "response",
     "answer",
     "committed",
 ];
@@ -35,7 +36,7 @@ impl Names<'_> {
             reader.keyword("with")?;
             Seen::Shares(client, self.client_named(reader)?)
         } else if reader.take("has") {
-            if reader.take("heard") {
+            if reader.take("received") || reader.take("heard") {
                 Seen::HasHeard(client, code(reader)?)
             } else {
                 reader.keyword("read")?;
@@ -114,7 +115,7 @@ impl Names<'_> {
             }
             other => {
                 let known = ["acknowledged", "lost", "in", "twice"];
-                return reader.wrong(word, unknown("state of a record", other, known));
+                return reader.wrong(word, unknown("record state", other, known));
             }
         };
         Ok(Some(Condition::Seen(Seen::Record(record, is))))
@@ -127,7 +128,7 @@ impl Names<'_> {
         if self.scenario.script.is_empty() || known.contains(&word.text.as_str()) {
             return Ok(word.text.clone());
         }
-        reader.wrong(word, unknown("record of the script", &word.text, known))
+        reader.wrong(word, unknown("record", &word.text, known))
     }
 
     fn client_named(&self, reader: &mut Reader<'_>) -> Read<usize> {
@@ -140,7 +141,7 @@ impl Names<'_> {
 
     /// What is asked about a run, to the end of the line.
     pub(crate) fn measure(&self, reader: &mut Reader<'_>) -> Read<Measure> {
-        let word = reader.word("what is asked")?;
+        let word = reader.word("a quantity")?;
         let any = |reader: &mut Reader<'_>| {
             reader.keyword("of")?;
             reader.any_partition(self.scenario)
@@ -188,7 +189,7 @@ impl Names<'_> {
                 reader.keyword("records")?;
                 Measure::Fates { lost, is_counted: true }
             }
-            "answer" => {
+            "response" | "answer" => {
                 reader.keyword("to")?;
                 Measure::Heard(self.client_named(reader)?)
             }
@@ -210,7 +211,7 @@ impl Names<'_> {
             }
             other => {
                 let known = MEASURES.into_iter().chain(["partitions", "which"]);
-                return reader.wrong(word, unknown("thing that can be asked", other, known));
+                return reader.wrong(word, unknown("quantity", other, known));
             }
         };
         reader.end()?;
