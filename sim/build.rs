@@ -28,6 +28,20 @@ fn main() {
     };
     write("scenarios.rs", text);
     write("exercises.rs", exercises(&root));
+    write("translations.rs", translations(&root));
+}
+
+/// Finds the translations of scenarios: `NAME.LANGUAGE.md` beside `NAME.scenario`.
+fn translations(root: &Path) -> String {
+    let mut text = String::from("const TRANSLATIONS: &[(&str, &str)] = &[\n");
+    for file in entries(root).iter().flat_map(|area| entries(area)) {
+        let name = file.file_name().expect("a name").to_string_lossy();
+        if name.strip_suffix(".md").is_some_and(|stem| stem.contains('.')) && !name.starts_with('.') {
+            let path = file.canonicalize().expect("it was just listed");
+            let _ = writeln!(text, "    ({name:?}, include_str!({path:?})),");
+        }
+    }
+    text + "];\n"
 }
 
 /// What a directory holds, in the order of the names.

@@ -5,7 +5,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A start for `g-counter`: in the end, every node knows the sum of all that was added. One mistake is hidden in it.
+ * A starter for `g-counter`: every node must eventually read the sum of all additions. It has one bug.
  *
  * <pre>
  * javac GCounter.java
@@ -15,44 +15,44 @@ import java.util.regex.Pattern;
 public class GCounter {
     private static String node = "";
     private static String[] nodes = {};
-    /** What each node was given, as far as this one knows. */
+    /** The latest known count of each node. */
     private static final Map<String, Long> counts = new HashMap<>();
-    /** What the others were told last. */
-    private static long told = 0;
+    /** The count that was last sent to the other nodes. */
+    private static long lastSent = 0;
 
     public static void main(String[] arguments) {
         Scanner input = new Scanner(System.in);
         while (input.hasNextLine()) {
             String line = input.nextLine();
             String client = field(line, "src");
-            String answer = "\"in_reply_to\":" + field(line, "msg_id") + ",\"type\":\"" + field(line, "type") + "_ok\"";
+            String response = "\"in_reply_to\":" + field(line, "msg_id") + ",\"type\":\"" + field(line, "type") + "_ok\"";
             switch (field(line, "type")) {
                 case "init" -> {
                     node = field(line, "node_id");
                     nodes = line.replaceAll(".*\"node_ids\":\\[([^]]*)].*", "$1").replace("\"", "").split(",");
-                    send(client, answer);
-                    wakeMe();
+                    send(client, response);
+                    startTimer();
                 }
                 case "add" -> {
                     counts.merge(node, Long.parseLong(field(line, "delta")), Long::sum);
-                    send(client, answer);
+                    send(client, response);
                 }
                 case "read" -> {
                     long sum = counts.values().stream().mapToLong(Long::longValue).sum();
-                    send(client, answer + ",\"value\":" + sum);
+                    send(client, response + ",\"value\":" + sum);
                 }
-                // From another node; nobody waits for an answer.
+                // From another node; it needs no response.
                 case "count" -> counts.merge(client, Long.parseLong(field(line, "value")), Long::max);
                 case "sleep_ok" -> {
                     long count = counts.getOrDefault(node, 0L);
                     for (String other : nodes) {
-                        // Only news is worth a message.
-                        if (!other.equals(node) && count != told) {
+                        // Send the count only if it has changed.
+                        if (!other.equals(node) && count != lastSent) {
                             send(other, "\"type\":\"count\",\"value\":" + count);
                         }
                     }
-                    told = count;
-                    wakeMe();
+                    lastSent = count;
+                    startTimer();
                 }
                 default -> throw new IllegalStateException(line);
             }
@@ -60,7 +60,7 @@ public class GCounter {
     }
 
     /** Asks the clock for a sleep_ok in 100 ms. */
-    private static void wakeMe() {
+    private static void startTimer() {
         send("clock", "\"type\":\"sleep\",\"ms\":100,\"msg_id\":1");
     }
 
@@ -68,7 +68,7 @@ public class GCounter {
         System.out.println("{\"src\":\"" + node + "\",\"dest\":\"" + destination + "\",\"body\":{" + body + "}}");
     }
 
-    /** A text or a number of a message. Java has no JSON of its own, and these messages are simple. */
+    /** A string or number field of a message. Java has no built-in JSON parser, and these messages are simple. */
     private static String field(String line, String name) {
         Matcher matcher = Pattern.compile("\"" + name + "\":\"?([^\",}]*)").matcher(line);
         return matcher.find() ? matcher.group(1) : "null";

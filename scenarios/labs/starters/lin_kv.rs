@@ -1,5 +1,5 @@
-//! A start for `lin-kv`: registers that behave as if there were one copy. The service `lin-kv` keeps them; this node only
-//! passes questions on. One mistake is hidden in it.
+//! A starter for `lin-kv`: a linearizable key-value store. The service `lin-kv` stores the data; this node only
+//! forwards requests. It has one bug.
 //!
 //!     rustc -O lin_kv.rs
 //!     klamm lab test lin-kv -- ./lin_kv
@@ -7,25 +7,25 @@
 use std::collections::HashMap;
 use std::io::{stdin, stdout, Write};
 
-/// A text or a number of a message. Rust has no JSON of its own, and these messages are simple.
+/// A string or number field of a message. The standard library has no JSON parser, and these messages are simple.
 fn field<'a>(line: &'a str, name: &str) -> &'a str {
     let Some(start) = line.find(&format!("\"{name}\":")) else { return "null" };
     let value = &line[start + name.len() + 3..];
     value[..value.find([',', '}']).unwrap_or(value.len())].trim_matches('"')
 }
 
-/// Writes one message, at once.
+/// Writes and flushes one message.
 fn send(node: &str, to: &str, body: &str) {
     let mut output = stdout().lock();
-    writeln!(output, "{{\"src\":\"{node}\",\"dest\":\"{to}\",\"body\":{{{body}}}}}").expect("somebody reads");
-    output.flush().expect("somebody reads");
+    writeln!(output, "{{\"src\":\"{node}\",\"dest\":\"{to}\",\"body\":{{{body}}}}}").expect("stdout is open");
+    output.flush().expect("stdout is open");
 }
 
 fn main() {
     let mut node = String::new();
-    // Who waits for the answer to each question that was passed on: the client, its msg_id, the key.
+    // For each forwarded request: the client, its msg_id, and the key.
     let mut waiting: Vec<(String, String, String)> = Vec::new();
-    // What this node has seen, so that it need not ask again.
+    // A cache of the values that this node has read.
     let mut seen: HashMap<String, String> = HashMap::new();
     for line in stdin().lines() {
         let line = line.expect("the input is text");
@@ -35,29 +35,29 @@ fn main() {
             node = field(&line, "node_id").to_owned();
             send(&node, from, &format!("\"type\":\"init_ok\",\"in_reply_to\":{id}"));
         } else if from == "lin-kv" {
-            let place: usize = field(&line, "in_reply_to").parse().expect("it is our number");
+            let place: usize = field(&line, "in_reply_to").parse().expect("it is our msg_id");
             let (client, id, key) = waiting[place].clone();
-            let mut answer = format!("\"type\":\"{kind}\",\"in_reply_to\":{id}");
+            let mut response = format!("\"type\":\"{kind}\",\"in_reply_to\":{id}");
             match kind {
                 "read_ok" => {
                     seen.insert(key, field(&line, "value").to_owned());
-                    answer += &format!(",\"value\":{}", field(&line, "value"));
+                    response += &format!(",\"value\":{}", field(&line, "value"));
                 }
-                "error" => answer += &format!(",\"code\":{}", field(&line, "code")),
+                "error" => response += &format!(",\"code\":{}", field(&line, "code")),
                 _ => {}
             }
-            send(&node, &client, &answer);
+            send(&node, &client, &response);
         } else if let ("read", Some(value)) = (kind, seen.get(&key)) {
             send(&node, from, &format!("\"type\":\"read_ok\",\"in_reply_to\":{id},\"value\":{value}"));
         } else {
-            // What a node changes itself, it has to read again.
+            // A write through this node invalidates its cache entry.
             seen.remove(&key);
-            let mut question = format!("\"type\":\"{kind}\",\"key\":{key},\"msg_id\":{}", waiting.len());
+            let mut request = format!("\"type\":\"{kind}\",\"key\":{key},\"msg_id\":{}", waiting.len());
             for name in ["value", "from", "to"].iter().filter(|name| field(&line, name) != "null") {
-                question += &format!(",\"{name}\":{}", field(&line, name));
+                request += &format!(",\"{name}\":{}", field(&line, name));
             }
             waiting.push((from.to_owned(), id.to_owned(), key));
-            send(&node, "lin-kv", &question);
+            send(&node, "lin-kv", &request);
         }
     }
 }

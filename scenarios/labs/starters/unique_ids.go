@@ -1,4 +1,4 @@
-// A start for `unique-ids`: no id may be given out twice, by no node. One mistake is hidden in it.
+// A starter for `unique-ids`: all generated ids must be unique across the cluster. It has one bug.
 //
 //	go build unique_ids.go
 //	klamm lab test unique-ids -- ./unique_ids
@@ -20,26 +20,26 @@ type message struct {
 
 func main() {
 	var node string
-	var number, given int
+	var number, generated int
 	input := bufio.NewScanner(os.Stdin)
-	output := json.NewEncoder(os.Stdout) // Writes each message as a line, at once.
+	output := json.NewEncoder(os.Stdout) // Writes each message as one line, unbuffered.
 	for input.Scan() {
 		var request message
 		if err := json.Unmarshal(input.Bytes(), &request); err != nil {
 			panic(err)
 		}
-		answer := map[string]any{"in_reply_to": request.Body["msg_id"]}
+		response := map[string]any{"in_reply_to": request.Body["msg_id"]}
 		switch request.Body["type"] {
 		case "init":
 			node = request.Body["node_id"].(string)
 			number, _ = strconv.Atoi(strings.TrimPrefix(node, "n")) // 3 for n3
-			answer["type"] = "init_ok"
+			response["type"] = "init_ok"
 		case "generate":
-			given++
-			answer["type"] = "generate_ok"
-			answer["id"] = number + given
+			generated++
+			response["type"] = "generate_ok"
+			response["id"] = number + generated
 		}
-		if err := output.Encode(message{Src: node, Dest: request.Src, Body: answer}); err != nil {
+		if err := output.Encode(message{Src: node, Dest: request.Src, Body: response}); err != nil {
 			panic(err)
 		}
 	}

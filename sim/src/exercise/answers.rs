@@ -1,14 +1,10 @@
 //! The file that somebody hands in: an answer for each question, and what was done by hand for each task.
 
 use super::Exercise;
-use crate::clock::Time;
-use crate::scenario::{nearest, unknown};
-use crate::session::{Strike, When};
+use crate::scenario::{normalized, unknown};
 
 /// No file of answers is longer.
 pub const ANSWER_BYTES_MAX: usize = 256 << 10;
-/// Nobody does more by hand.
-const DEEDS_MAX: usize = 1_000;
 
 /// Answers by the names of questions and tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,16 +16,16 @@ pub struct Answers {
 }
 
 impl Answers {
-    /// Reads a file.
+    /// Reads a well-formed file. For what students submit, use [`AnswerFile::read`](super::AnswerFile::read).
     ///
     /// # Errors
     /// What is wrong, with the line.
     pub fn parse(text: &str) -> Result<Self, String> {
         if text.len() > ANSWER_BYTES_MAX {
-            return Err(format!("a file of answers has at most {} KiB", ANSWER_BYTES_MAX >> 10));
+            return Err(format!("the answer file is larger than {} KiB", ANSWER_BYTES_MAX >> 10));
         }
         let mut read = Self::default();
-        for (line, number) in text.trim_start_matches('\u{feff}').lines().zip(1..) {
+        for (line, number) in normalized(text).lines().zip(1..) {
             let (is_inner, line) = (line.starts_with([' ', '\t']), line.trim());
             if line.is_empty() || line.starts_with('#') {
                 continue;
@@ -39,7 +35,7 @@ impl Answers {
             } else if let Some((id, answer)) = line.split_once('=').filter(|_| !is_inner) {
                 let (id, answer) = (id.trim().to_owned(), lines(answer));
                 if read.answer(&id).is_some() {
-                    return Err(format!("line {number}: {id:?} has an answer already"));
+                    return Err(format!("line {number}: {id:?} is answered twice"));
                 }
                 read.given.push((id, answer));
             } else if let Some((_, answer)) = read.given.last_mut().filter(|_| is_inner) {
@@ -48,9 +44,7 @@ impl Answers {
                 }
                 answer.push_str(&lines(line));
             } else {
-                return Err(format!(
-                    "line {number}: an answer is written like \"ID = ANSWER\", not {line:?}"
-                ));
+                return Err(format!("line {number}: expected \"ID = ANSWER\", found {line:?}"));
             }
         }
         Ok(read)
@@ -85,7 +79,7 @@ impl Answers {
     /// They are for another one, or answer something that is not asked.
     pub fn fit(&self, exercise: &Exercise) -> Result<(), String> {
         if let Some(name) = self.exercise.as_ref().filter(|name| **name != exercise.name) {
-            return Err(format!("these are answers for {name:?}, not for {:?}", exercise.name));
+            return Err(format!("the answers are for the exercise {name:?}, not {:?}", exercise.name));
         }
         let known = || exercise.items.iter().map(|item| item.id.as_str());
         match self.given.iter().find(|(id, _)| !known().any(|known| known == id)) {
@@ -95,58 +89,8 @@ impl Answers {
     }
 }
 
-fn lines(text: &str) -> String {
+pub(super) fn lines(text: &str) -> String {
     text.split(';').map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
-}
-
-/// What was done by hand, and when.
-///
-/// # Errors
-/// The first line that says nothing that can be done.
-pub(super) fn deeds(text: &str, moments: &[&str]) -> Result<Vec<(When, Strike)>, String> {
-    let lines: Vec<&str> = text.lines().collect();
-    if lines.len() > DEEDS_MAX {
-        return Err(format!("more than {DEEDS_MAX} things were done by hand"));
-    }
-    let mut deeds = Vec::new();
-    for line in lines {
-        let (when, what) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
-        deeds.push((
-            self::when(when, moments).map_err(|error| format!("{line:?}: {error}"))?,
-            Strike::parse(what.trim())?,
-        ));
-    }
-    Ok(deeds)
-}
-
-/// `200us`, `620ms`, `1.5s`
-fn nanos(text: &str) -> Option<u64> {
-    let unit = |end: &str, nanos: f64| {
-        let number: f64 = text.strip_suffix(end)?.parse().ok()?;
-        (0.0..1e9).contains(&number).then_some((number * nanos) as u64)
-    };
-    unit("us", 1e3).or_else(|| unit("ms", 1e6)).or_else(|| unit("s", 1e9))
-}
-
-/// An event's number, a time, or a moment of the script.
-fn when(text: &str, moments: &[&str]) -> Result<When, String> {
-    if let Ok(event) = text.parse() {
-        return Ok(When::Event(event));
-    }
-    if let Some(nanos) = nanos(text) {
-        return Ok(When::Time(Time(nanos)));
-    }
-    let (moment, later) = text.split_once('+').unwrap_or((text, "0s"));
-    if moments.contains(&moment)
-        && let Some(nanos) = nanos(later)
-    {
-        return Ok(When::Moment(moment.to_owned(), nanos));
-    }
-    let near = nearest(text, moments.iter().copied())
-        .map_or(String::new(), |near| format!("; did you mean {near:?}?"));
-    Err(format!(
-        "{text:?} is no event, no time like 620ms, and no moment of the script, like moment or moment+100ms{near}"
-    ))
 }
 
 #[cfg(test)]
@@ -162,11 +106,7 @@ mod tests {
         assert_eq!(answers.answer("lose"), Some("5 kill n0\n9 send p\n1.5s start n0"));
         assert_eq!(answers.answer("empty"), None);
         assert_eq!(Answers::parse(&answers.file()), Ok(answers.clone()));
-        let deeds = deeds(answers.answer("lose").unwrap(), &[]).unwrap();
-        assert_eq!(deeds[2].0, When::Time(Time(1_500_000_000)));
-        for (text, told) in
-            [("n1", "line 1: an answer is written"), ("a = 1\na = 2", "line 2"), ("  a", "line 1")]
-        {
+        for (text, told) in [("n1", "line 1: expected"), ("a = 1\na = 2", "line 2"), ("  a", "line 1")] {
             assert!(Answers::parse(text).unwrap_err().contains(told), "{text}");
         }
     }

@@ -6,9 +6,8 @@ use crate::scenario::unknown;
 // EXERCISES: (name, (file, text)), found by the build script. Solutions are not among them.
 include!(concat!(env!("OUT_DIR"), "/exercises.rs"));
 
-fn read(name: &str, files: &[(&str, &str)]) -> Result<Exercise, String> {
-    let files: Files = files.iter().map(|(file, text)| ((*file).to_owned(), (*text).to_owned())).collect();
-    Exercise::read(name, &files)
+pub(super) fn owned(files: &[(&str, &str)]) -> Files {
+    files.iter().map(|(file, text)| ((*file).to_owned(), (*text).to_owned())).collect()
 }
 
 /// All of them, by their names.
@@ -17,7 +16,7 @@ fn read(name: &str, files: &[(&str, &str)]) -> Result<Exercise, String> {
 /// If one of them cannot be read; a test reads them all.
 pub fn all() -> Vec<Exercise> {
     let read = |(name, files): &(&str, &[(&str, &str)])| {
-        read(name, files).unwrap_or_else(|error| panic!("scenarios/labs/{name}/{error}"))
+        Exercise::read(name, &owned(files)).unwrap_or_else(|error| panic!("scenarios/labs/{name}/{error}"))
     };
     EXERCISES.iter().map(read).collect()
 }
@@ -27,8 +26,16 @@ pub fn all() -> Vec<Exercise> {
 /// # Errors
 /// There is none; the sentence names the nearest.
 pub fn find(name: &str) -> Result<Exercise, String> {
-    let Some((name, files)) = EXERCISES.iter().find(|(known, _)| *known == name) else {
+    Exercise::read(name, &files_of(name)?).map_err(|error| format!("scenarios/labs/{name}/{error}"))
+}
+
+/// The files of the built-in exercise of that name, without its solutions.
+///
+/// # Errors
+/// There is none; the message suggests the closest name.
+pub fn files_of(name: &str) -> Result<Files, String> {
+    let Some((_, files)) = EXERCISES.iter().find(|(known, _)| *known == name) else {
         return Err(unknown("exercise", name, EXERCISES.iter().map(|(name, _)| *name)));
     };
-    read(name, files).map_err(|error| format!("scenarios/labs/{name}/{error}"))
+    Ok(owned(files))
 }

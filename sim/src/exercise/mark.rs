@@ -2,7 +2,8 @@
 
 use klamm_wire::ErrorCode;
 
-use super::answers::deeds;
+use super::actions::actions;
+use super::answer_file::typed;
 use super::{Answers, Exercise, Item, Kind};
 use crate::checkers::Check;
 use crate::scenario::{self, Measure, Measurement, Scenario, unknown};
@@ -38,6 +39,10 @@ pub(super) enum Form {
     Number(&'static str),
 }
 
+/// Words for an empty answer, unless the question has such a name.
+const EMPTY: [&str; 8] =
+    ["none", "nothing", "nobody", "empty", "-", "no records", "no leader", "no partitions"];
+
 impl Form {
     /// How an answer looks.
     pub(super) fn example(&self) -> String {
@@ -47,46 +52,57 @@ impl Form {
                 let names: Vec<&str> = names.take(9).collect();
                 if names.len() < 9 { names.join(" or ") } else { format!("{} ...", names[..3].join(", ")) }
             }
-            Self::Some(_) => "names with spaces between, or nothing".to_owned(),
-            Self::Row(_) => "names in their order with spaces between, or nothing".to_owned(),
+            Self::Some(_) => "names separated by spaces, or \"nothing\"".to_owned(),
+            Self::Row(_) => "names in order, separated by spaces, or \"nothing\"".to_owned(),
             Self::Number("") => "a number".to_owned(),
-            Self::Number(none) => format!("a number, or {none}"),
+            Self::Number(none) => format!("a number, or \"{none}\""),
         }
     }
 
-    /// Reads an answer.
+    /// Reads an answer. `world` knows the former names of its records.
     ///
     /// # Errors
-    /// In a sentence, what could stand there.
-    fn read(&self, answer: &str) -> Result<Vec<String>, String> {
-        let words: Vec<&str> = answer
-            .split(|symbol: char| symbol.is_whitespace() || symbol == ',')
-            .filter(|word| !word.is_empty())
-            .collect();
-        let named = |names: &[String], word: &str| {
-            let found = names.iter().find(|name| *name == word);
-            let found = found.or_else(|| names.iter().find(|name| name.eq_ignore_ascii_case(word)));
-            found.cloned().ok_or_else(|| {
-                let known = names.iter().map(String::as_str);
-                unknown("answer here", word, known)
-            })
+    /// A sentence that says what is expected.
+    fn read(&self, answer: &str, world: Option<&Scenario>) -> Result<Vec<String>, String> {
+        let (names, may_be_empty) = match self {
+            Self::One(names, none) => (&names[..], !none.is_empty()),
+            Self::Some(names) | Self::Row(names) => (&names[..], true),
+            Self::Number(none) => (&[][..], !none.is_empty()),
         };
-        let is_none =
-            |none: &str| words.len() == 1 && !none.is_empty() && words[0].eq_ignore_ascii_case(none);
-        match self {
-            Self::One(_, none) | Self::Number(none) if is_none(none) => Ok(Vec::new()),
-            Self::Some(_) | Self::Row(_) if is_none("nothing") => Ok(Vec::new()),
-            Self::One(names, _) => match words[..] {
-                [word] => named(names, word).map(|name| vec![name]),
-                _ => Err(format!("one word is the answer: {}", self.example())),
-            },
-            Self::Number(_) => match words[..] {
-                [word] if word.parse::<i64>().is_ok() => {
-                    Ok(vec![word.parse::<i64>().unwrap_or_default().to_string()])
-                }
-                _ => Err(format!("{answer:?} is not {}", self.example())),
-            },
-            Self::Some(names) | Self::Row(names) => words.iter().map(|word| named(names, word)).collect(),
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let find = |word: &str| match world {
+            Some(world) => world.resolve(word, &names),
+            None => names.iter().copied().find(|name| name.eq_ignore_ascii_case(word)),
+        };
+        let typed = typed(answer);
+        let words = typed.split(|symbol: char| symbol.is_whitespace() || matches!(symbol, ',' | ';'));
+        // Punctuation is dropped only from words that are not names as they stand.
+        let is_punctuation = |symbol: char| "\"'`[](){}.".contains(symbol);
+        let words = words.map(|word| match word.trim_end_matches(is_punctuation) {
+            _ if find(word).is_some() => word,
+            // ".5" is not 5.
+            rest => rest.trim_start_matches(|symbol| symbol != '.' && is_punctuation(symbol)),
+        });
+        let is_filler = |word: &str| word.is_empty() || (word == "and" && find(word).is_none());
+        let words: Vec<&str> = words.filter(|word| !is_filler(word)).collect();
+        let phrase = words.join(" ").to_lowercase();
+        let says_empty = EMPTY.contains(&phrase.as_str()) && find(&phrase).is_none();
+        if may_be_empty && (says_empty || phrase == "nothing" || matches!(typed.trim(), "[]" | "{}" | "()")) {
+            return Ok(Vec::new());
+        }
+        let invalid = || format!("Invalid answer {answer:?}: expected {}.", self.example());
+        let named = |word: &&str| {
+            let name = find(word).ok_or_else(|| sentence(&unknown("name", word, names.iter().copied())));
+            name.map(str::to_owned)
+        };
+        match (self, &words[..]) {
+            (Self::One(..), [_]) | (Self::Some(_) | Self::Row(_), [_, ..]) => {
+                words.iter().map(named).collect()
+            }
+            (Self::Number(_), [word]) => {
+                word.parse::<i64>().map(|number| vec![number.to_string()]).map_err(|_| invalid())
+            }
+            _ => Err(invalid()),
         }
     }
 
@@ -114,7 +130,7 @@ impl Form {
 fn form(measure: &Measure, scenario: &Scenario) -> Form {
     let records = || scenario.records().into_iter().map(str::to_owned).collect();
     match measure {
-        Measure::Leader(_) => Form::One(scenario.machine_names(), "nobody"),
+        Measure::Leader(_) => Form::One(scenario.machine_names(), "none"),
         Measure::InSync(_) => Form::Some(scenario.machine_names()),
         Measure::Records(..) | Measure::ReadBy(_) => Form::Row(records()),
         Measure::Fates { is_counted: false, .. } => Form::Some(records()),
@@ -163,21 +179,21 @@ impl Exercise {
             }
             let (found, failure) = scenario::examine(world, self.seed, self.flaw, asked);
             if let Some(failure) = failure.filter(|failure| failure.check == Check::Script) {
-                return Err(format!("{}.scenario: the run ends early: {failure}", world.name));
+                return Err(format!("{}.scenario: a step of the script failed: {failure}", world.name));
             }
             let questions = self.items.iter().enumerate();
             let questions = questions.filter(|(_, item)| item.world == number && !item.is_task());
             for ((place, item), asked) in questions.zip(found) {
                 let Some(found) = asked.found else {
                     return Err(format!(
-                        "{}.scenario: the run ends before {:?} can be answered",
+                        "{}.scenario: the run ended before the moment of question {:?}",
                         world.name, item.id
                     ));
                 };
                 if matches!(asked.measure, Measure::Which(_)) && found.len() != 1 {
                     let true_ones = if found.is_empty() { "none".to_owned() } else { found.join(" and ") };
                     return Err(format!(
-                        "exercise: of the choices of {:?} one has to be true; {true_ones} is",
+                        "exercise: exactly one choice of {:?} must be true; true choices: {true_ones}",
                         item.id
                     ));
                 }
@@ -193,9 +209,15 @@ impl Exercise {
     /// In a sentence, what could stand there.
     pub fn understand(&self, item: &Item, answer: &str) -> Result<(), String> {
         match self.form(item) {
-            Some(form) => form.read(answer).map(|_| ()),
+            Some(form) => form.read(answer, self.worlds.get(item.world)).map(|_| ()),
             None => Ok(()),
         }
+    }
+
+    /// An answer to a question in its current spelling; `None` for a task or an invalid answer.
+    pub(super) fn canonical(&self, item: &Item, answer: &str) -> Option<String> {
+        let form = self.form(item)?;
+        form.read(answer, self.worlds.get(item.world)).ok().map(|answer| form.written(&answer))
     }
 
     /// The right answer to a question, as people write it; `None` for a task.
@@ -216,13 +238,13 @@ impl Exercise {
     fn marks(&self, key: &Key, answers: &Answers, is_wanted: impl Fn(&Item) -> bool) -> Vec<Mark> {
         let mark = |(place, item): (usize, &Item)| {
             let reason = match answers.answer(&item.id) {
-                None => Some("there is no answer".to_owned()),
+                None => Some("No answer.".to_owned()),
                 Some(answer) => match self.form(item) {
-                    Some(form) => match form.read(answer) {
+                    Some(form) => match form.read(answer, self.worlds.get(item.world)) {
                         Ok(answer) if form.is_same(&answer, &key.0[place]) => None,
                         Ok(answer) => {
-                            let right = form.written(&key.0[place]);
-                            Some(format!("the run says {right}, the answer was {}", form.written(&answer)))
+                            let [right, given] = [&key.0[place], &answer].map(|it| in_words(item, &form, it));
+                            Some(format!("Correct answer: {right}. Your answer: {given}."))
                         }
                         Err(reason) => Some(reason),
                     },
@@ -241,22 +263,22 @@ impl Exercise {
     /// In a sentence, why the task is not done.
     pub(super) fn reached(&self, item: &Item, answer: &str) -> Result<(), String> {
         let Kind::Task { goal, moment, deeds_max, without, only } = &item.kind else { return Ok(()) };
-        let deeds = deeds(answer, &self.worlds[item.world].moments())?;
+        let deeds = actions(answer, &self.worlds[item.world])?;
         if let Some(max) = deeds_max.filter(|max| deeds.len() > *max) {
-            return Err(format!("{} things were done by hand, and {max} are allowed", deeds.len()));
+            return Err(format!("Too many actions: {} used, at most {max} allowed.", deeds.len()));
         }
         for (_, strike) in &deeds {
             let text = strike.to_string();
             let word = text.split(' ').next().unwrap_or_default();
             let is_in = |words: &[String]| words.iter().any(|known| known == word);
             if is_in(without) || !(only.is_empty() || is_in(only)) {
-                return Err(format!("{text:?} is not allowed here"));
+                return Err(format!("The action {text:?} is not allowed in this task."));
             }
         }
         let plot = self.plot(item);
         let Subject::Text(text) = &plot.subject else { unreachable!("exercises have texts") };
         let scenario = scenario::parse("task", "labs", text)
-            .map_err(|error| format!("the world cannot be read: line {error}"))?;
+            .map_err(|error| format!("Cannot read the scenario: line {error}."))?;
         let count = deeds.len();
         let tape = Tape::without_copies(deeds);
         let (mut world, _) = scenario::play_taped(&scenario, plot.seed, plot.flaw, tape);
@@ -265,15 +287,44 @@ impl Exercise {
             return Ok(());
         }
         let late = count - tape.struck.len();
-        let vain = tape.remarks.iter().find_map(|remark| remark.text.strip_prefix("** nothing came of "));
-        let late = match vain {
-            _ if late > 0 => format!("; {late} of {count} deeds come after its end"),
-            Some(vain) => format!("; nothing came of {vain}"),
+        let without_effect = tape.remarks.iter().find_map(|remark| {
+            let after = |prefix: &str| {
+                let (start, rest) = remark.text.split_at_checked(prefix.len())?;
+                start.eq_ignore_ascii_case(prefix).then_some(rest)
+            };
+            after("** nothing came of ").or_else(|| after("** no effect: "))
+        });
+        let note = match without_effect {
+            _ if late > 0 => format!(" Actions after the end of the run: {late} of {count}."),
+            Some(action) => format!(" {}", sentence(&format!("this action had no effect: {action}"))),
             None => String::new(),
         };
-        let when = moment
-            .as_ref()
-            .map_or("the run ends".to_owned(), |moment| format!("at {moment} it has to be so"));
-        Err(format!("{when}, and it was not so: {goal}{late}"))
+        let when =
+            moment.as_ref().map_or("by the end of the run".to_owned(), |it| format!("at the moment {it:?}"));
+        Err(format!("The goal was not reached {when}: {goal}.{note}"))
     }
+}
+
+/// An answer inside a sentence: an empty one says what there is none of.
+fn in_words(item: &Item, form: &Form, answer: &[String]) -> String {
+    match &item.kind {
+        Kind::Question { measure, .. } if answer.is_empty() => match measure {
+            Measure::Leader(_) => "no leader",
+            Measure::InSync(_) => "no replicas",
+            Measure::Records(..) | Measure::ReadBy(_) | Measure::Fates { .. } => "no records",
+            Measure::Heard(_) => "no response",
+            Measure::Owned(_) => "no partitions",
+            _ => "none",
+        }
+        .to_owned(),
+        _ => form.written(answer),
+    }
+}
+
+/// A message with a capital letter and a full stop.
+pub(super) fn sentence(message: &str) -> String {
+    let mut characters = message.chars();
+    let first = characters.next().map(|first| first.to_ascii_uppercase());
+    let end = if message.ends_with(['.', '?']) { "" } else { "." };
+    first.into_iter().chain(characters).chain(end.chars()).collect()
 }

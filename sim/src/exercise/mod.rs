@@ -8,13 +8,17 @@
 //!  answers.txt ──Answers::parse──▶ Answers ──judge, with the key──▶ Mark for each question and task
 //! ```
 
+mod actions;
+mod answer_file;
 mod answers;
 mod library;
 mod mark;
 mod page;
 mod parse;
 mod planted;
+mod templates;
 mod text;
+mod translation;
 
 use std::collections::BTreeMap;
 
@@ -23,11 +27,13 @@ use klamm_core::flaw::Flaw;
 use crate::scenario::{Measure, Scenario};
 use crate::session::{Plot, Subject};
 
+pub use answer_file::AnswerFile;
 pub use answers::{ANSWER_BYTES_MAX, Answers};
-pub use library::{all, find};
+pub use library::{all, files_of, find};
 pub use mark::{Key, Mark};
 pub(crate) use page::{Desk, MESSAGES};
 pub use planted::plant;
+pub use templates::{STARTERS, Starter, template};
 pub use text::{Section, Text};
 
 /// The files of an exercise by their names: `exercise`, `world.scenario`, `en.md` ...
@@ -52,6 +58,7 @@ pub struct Exercise {
     is_open: bool,
     planted: Option<planted::Planted>,
     worlds: Vec<Scenario>,
+    translations: Vec<translation::Translation>,
 }
 
 /// One thing that is worth points.
@@ -99,8 +106,8 @@ impl Item {
 impl Exercise {
     /// The words in a language, or in English.
     pub fn text(&self, language: &str) -> &Text {
-        let language = language.split('-').next().unwrap_or_default();
-        let found = self.texts.iter().find(|(known, _)| known == language);
+        let language = translation::code(language);
+        let found = self.texts.iter().find(|(known, _)| *known == language);
         &found.unwrap_or(&self.texts[0]).1
     }
 
@@ -166,5 +173,7 @@ fn with_goal(text: &str, goal: &str, moment: Option<&str>) -> String {
     lines.join("\n") + "\n"
 }
 
+#[cfg(test)]
+mod released;
 #[cfg(test)]
 mod tests;

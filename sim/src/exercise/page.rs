@@ -9,6 +9,7 @@
 //! | `done` | `name`, `id`, `answer` | whether it is |
 //! | `answers` | `name`, `answers` | the file to hand in, and its points |
 //! | `restore` | `file` | what such a file holds |
+//! | `translations` | `language` | the available languages, and the built-in scenarios that are translated into this one |
 //!
 //! `answers` are texts by the names of questions and tasks. Explanations come with what they explain, and not before.
 
@@ -16,9 +17,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::answers::deeds;
+use super::actions::actions;
 use super::mark::Form;
-use super::{Answers, Exercise, Item, Key, Kind, Mark, Section, all, find};
+use super::translation::{self, Translation};
+use super::{AnswerFile, Answers, Exercise, Item, Key, Kind, Mark, Section, all, find, is_script};
 use crate::scenario::{self, Scenario};
 use crate::session::{Plot, Subject, Tape, When};
 
@@ -32,8 +34,8 @@ pub(crate) struct Desk {
 }
 
 /// Messages that are answered here.
-pub(crate) const MESSAGES: [&str; 7] =
-    ["exercises", "exercise", "predict", "task", "done", "answers", "restore"];
+pub(crate) const MESSAGES: [&str; 8] =
+    ["exercises", "exercise", "predict", "task", "done", "answers", "restore", "translations"];
 
 impl Desk {
     pub(crate) fn new(own: Vec<Exercise>) -> Self {
@@ -56,8 +58,9 @@ impl Desk {
 
     /// The answer to one of the [`MESSAGES`].
     pub(crate) fn answered(&mut self, what: &str, message: &Value) -> Result<Value, String> {
-        let text =
-            |key: &str| message[key].as_str().ok_or_else(|| format!("the message needs a text {key:?}"));
+        let text = |key: &str| {
+            message[key].as_str().ok_or_else(|| format!("the message needs the string field {key:?}"))
+        };
         let language = message["language"].as_str().unwrap_or("en");
         if what == "exercises" {
             let own = self.own.clone().into_iter();
@@ -66,18 +69,28 @@ impl Desk {
             let all: Vec<Value> = own.chain(rest).map(|exercise| row(&exercise, language)).collect();
             return Ok(json!({ "exercises": all }));
         }
+        if what == "translations" {
+            return translations(&self.own, language);
+        }
         if what == "restore" {
-            let answers = Answers::parse(text("file")?)?;
-            let name = answers.exercise.clone().ok_or("the file does not say which exercise it is for")?;
-            answers.fit(&self.find(&name)?)?;
-            let given: Map<String, Value> =
-                answers.given.into_iter().map(|(id, answer)| (id, answer.into())).collect();
-            return Ok(json!({ "name": name, "answers": given }));
+            let name =
+                AnswerFile::exercise_name(text("file")?).or_else(|| text("name").ok().map(str::to_owned));
+            let name = name.ok_or("the file does not name its exercise; add a line \"exercise NAME\"")?;
+            let exercise = self.find(&name)?;
+            let file = AnswerFile::read(text("file")?, &exercise)?;
+            // The page selects radio buttons by their current values.
+            let current = |(id, answer): (String, String)| {
+                let item = exercise.items.iter().find(|item| item.id == id);
+                let answer = item.and_then(|item| exercise.canonical(item, &answer)).unwrap_or(answer);
+                (id, answer.into())
+            };
+            let given: Map<String, Value> = file.answers.given.into_iter().map(current).collect();
+            return Ok(json!({ "name": name, "answers": given, "warnings": file.warnings }));
         }
         let exercise = self.find(text("name")?)?;
         let item = |id: &str| {
             let found = exercise.items.iter().find(|item| item.id == id);
-            found.ok_or_else(|| format!("{:?} asks nothing that is called {id:?}", exercise.name))
+            found.ok_or_else(|| format!("the exercise {:?} has no question or task {id:?}", exercise.name))
         };
         match what {
             "exercise" => Ok(shown(&exercise, language)),
@@ -88,7 +101,7 @@ impl Desk {
                     .filter_map(|item| {
                         let answer = answers.answer(&item.id).unwrap_or_default();
                         let problem = if answer.is_empty() {
-                            Err("Give an answer first: a guess is worth more than none".to_owned())
+                            Err("Give an answer first. A guess is fine.".to_owned())
                         } else {
                             exercise.understand(item, answer)
                         };
@@ -158,7 +171,7 @@ fn struck(
     plot: &Plot,
     answer: &str,
 ) -> Result<Vec<(u64, crate::session::Strike)>, String> {
-    let deeds = deeds(answer, &exercise.worlds[item.world].moments())?;
+    let deeds = actions(answer, &exercise.worlds[item.world])?;
     let by_event = deeds.iter().map(|(when, strike)| match when {
         When::Event(event) => Some((*event, strike.clone())),
         _ => None,
@@ -168,7 +181,7 @@ fn struck(
     }
     let Subject::Text(text) = &plot.subject else { unreachable!("exercises have texts") };
     let scenario = scenario::parse("task", "labs", text)
-        .map_err(|error| format!("the world cannot be read: line {error}"))?;
+        .map_err(|error| format!("cannot read the scenario: line {error}"))?;
     let (mut world, _) = scenario::play_taped(&scenario, plot.seed, plot.flaw, Tape::without_copies(deeds));
     Ok(world.take_tape().expect("it was given one").struck)
 }
@@ -203,7 +216,8 @@ fn shown(exercise: &Exercise, language: &str) -> Value {
             Kind::Question { moment, .. } => (moment.clone(), String::new()),
             Kind::Planted { .. } => (None, String::new()),
             Kind::Task { moment, deeds_max, without, only, .. } => {
-                let most = deeds_max.map(|max| format!("at most {max} things done by hand"));
+                let most =
+                    deeds_max.map(|max| format!("at most {max} action{}", if max == 1 { "" } else { "s" }));
                 let without = (!without.is_empty()).then(|| format!("without {}", without.join(", ")));
                 let only = (!only.is_empty()).then(|| format!("only {}", only.join(", ")));
                 let limits: Vec<String> = most.into_iter().chain(without).chain(only).collect();
@@ -225,17 +239,22 @@ fn shown(exercise: &Exercise, language: &str) -> Value {
         })
     };
     let world = |world: &Scenario| {
-        let told = world.text.lines().filter(|line| !line.trim_start().starts_with('#'));
-        let head = told.clone().position(|line| line.starts_with("teaches")).map_or(0, |line| line + 1);
-        let script: Vec<&str> =
-            told.skip(head).skip_while(|line| line.starts_with(' ') || line.is_empty()).collect();
-        json!({ "name": world.name, "title": world.title, "text": world.teaches, "script": script.join("\n") })
+        let code = translation::code(language);
+        let translation =
+            exercise.translations.iter().find(|it| it.scenario == world.name && it.language == code);
+        let english = || json!({ "title": world.title, "text": world.teaches, "captions": {} });
+        let mut shown = translation.map_or_else(english, translated);
+        shown["name"] = json!(world.name);
+        shown["script"] = json!(listing(world));
+        shown["start"] = json!(initial_state(exercise, world));
+        shown
     };
     let text = exercise.text(language);
     json!({
         "name": exercise.name,
         "week": exercise.week,
         "points": exercise.points(),
+        "language": exercise.texts.iter().find(|(_, known)| known == text).map(|(language, _)| language),
         "title": text.title,
         "introduction": text.introduction,
         // A world that may be seen before the questions are answered.
@@ -245,6 +264,52 @@ fn shown(exercise: &Exercise, language: &str) -> Value {
         "items": exercise.items.iter().map(item).collect::<Vec<_>>(),
         "worlds": exercise.worlds.iter().map(world).collect::<Vec<_>>(),
     })
+}
+
+/// The title, description and step captions of a scenario in another language.
+fn translated(translation: &Translation) -> Value {
+    let captions = translation.captions.iter().map(|(step, caption)| (step.clone(), json!(caption)));
+    json!({ "title": translation.title, "text": translation.description, "captions": captions.collect::<Map<_, _>>() })
+}
+
+fn translations(own: &[Exercise], language: &str) -> Result<Value, String> {
+    let (built_in, exercises) = (translation::built_in()?, all());
+    let of_exercises =
+        own.iter().chain(&exercises).flat_map(|exercise| &exercise.texts).map(|(code, _)| code);
+    let mut languages: Vec<&String> = of_exercises.chain(built_in.iter().map(|it| &it.language)).collect();
+    languages.sort_by_key(|code| (*code != "en", *code));
+    languages.dedup();
+    let language = Some(translation::code(language)).filter(|code| languages.contains(&code));
+    let language = language.unwrap_or_else(|| "en".to_owned());
+    let scenarios = built_in.iter().filter(|it| it.language == language);
+    let scenarios: Map<String, Value> = scenarios.map(|it| (it.scenario.clone(), translated(it))).collect();
+    Ok(json!({ "languages": languages, "language": language, "scenarios": scenarios }))
+}
+
+/// A scenario as students read it: without its title, description, expected result, former names and comment lines.
+fn listing(world: &Scenario) -> String {
+    let (mut is_header, mut is_hidden) = (true, false);
+    let mut lines: Vec<&str> = Vec::new();
+    for line in world.text.lines().filter(|line| !line.trim_start().starts_with('#')) {
+        is_header &= !is_script(line);
+        if !line.starts_with(' ') {
+            let keyword = line.split(' ').next().unwrap_or_default();
+            is_hidden =
+                is_header && ["title", "teaches", "description", "renamed", "expect"].contains(&keyword);
+        }
+        let is_extra_gap = line.is_empty() && lines.last().is_none_or(|last| last.is_empty());
+        if !is_hidden && !is_extra_gap {
+            lines.push(line);
+        }
+    }
+    lines.join("\n")
+}
+
+/// A link to the cluster and clients of a scenario before its first step. It reveals no answer.
+fn initial_state(exercise: &Exercise, world: &Scenario) -> String {
+    let header: Vec<&str> = world.text.lines().take_while(|line| !is_script(line)).collect();
+    let text = format!("{}\nscript\n  moment start\n", header.join("\n"));
+    Plot::new(Subject::Text(text), exercise.seed).link()
 }
 
 fn form(form: &Form) -> Value {

@@ -2,7 +2,9 @@
 
 use klamm_core::flaw::Flaw;
 
+use super::actions::original_verb;
 use super::planted::{Planted, What};
+use super::translation::Translation;
 use super::{Exercise, Files, Item, Kind, Text};
 use crate::scenario::{self, Line, Measure, Names, Reader, Scenario, SyntaxError, unknown};
 
@@ -33,7 +35,7 @@ impl Exercise {
     /// The first thing that is wrong: `FILE:LINE:COLUMN: WHAT`.
     pub fn read(name: &str, files: &Files) -> Result<Self, String> {
         let file = |name: &str, what: &str| {
-            files.get(name).ok_or_else(|| format!("{name}: there is no such file, and it has {what}"))
+            files.get(name).ok_or_else(|| format!("{name}: this file is missing; it must contain {what}"))
         };
         let mut worlds = Vec::new();
         for (file, text) in files {
@@ -42,7 +44,7 @@ impl Exercise {
             worlds.push(world);
         }
         file("exercise", "the questions")?;
-        file("en.md", "the words")?;
+        file("en.md", "the English text")?;
         let mut exercise = Self {
             name: name.to_owned(),
             week: 0,
@@ -54,11 +56,12 @@ impl Exercise {
             is_open: false,
             planted: None,
             worlds,
+            translations: Vec::new(),
         };
         let lines = scenario::lines(&files["exercise"]).map_err(|error| format!("exercise:{error}"))?;
         exercise.read_lines(&lines).map_err(|error| format!("exercise:{error}"))?;
         if exercise.items.is_empty() {
-            return Err("exercise:1:1: it has no question and no task".to_owned());
+            return Err("exercise:1:1: expected at least one question or task".to_owned());
         }
         exercise.sort_worlds();
         let languages = files.keys().filter_map(|file| file.strip_suffix(".md")).filter(|it| it.len() == 2);
@@ -69,6 +72,14 @@ impl Exercise {
             exercise.texts.push((language.to_owned(), text));
         }
         exercise.texts.sort_by_key(|(language, _)| language != "en");
+        for (file, text) in files {
+            let translated = Translation::name(file);
+            let world =
+                translated.and_then(|(name, _)| exercise.worlds.iter().find(|world| world.name == name));
+            if let Some(world) = world {
+                exercise.translations.push(Translation::read(file, text, world)?);
+            }
+        }
         Ok(exercise)
     }
 
@@ -95,26 +106,27 @@ impl Exercise {
             let word = reader.word("a statement")?;
             let has_items = matches!(word.text.as_str(), "question" | "task");
             if let Some(inner) = inner.first().filter(|_| !has_items) {
-                return Err(
-                    inner.error(inner.indent + 1, "only a question or a task goes on in indented lines")
-                );
+                return Err(inner.error(
+                    inner.indent + 1,
+                    "unexpected indentation; only a question or a task has indented lines",
+                ));
             }
             match word.text.as_str() {
-                "week" => self.week = reader.number("the number of a week")?,
+                "week" => self.week = reader.number("a week number")?,
                 "seed" => self.seed = reader.number("a seed")?,
                 "open" => self.is_open = true,
                 "program" => self.program = Some(reader.word("a workload")?.text.clone()),
-                "flaw" => {
-                    let word = reader.word("a historic bug")?;
+                "flaw" | "inject" => {
+                    let word = reader.word("the name of an injected bug")?;
                     let known = Flaw::ALL.iter().map(|flaw| flaw.slug());
                     self.flaw = Flaw::from_slug(&word.text);
                     if self.flaw.is_none() {
-                        return reader.wrong(word, unknown("historic bug", &word.text, known));
+                        return reader.wrong(word, unknown("injected bug", &word.text, known));
                     }
                 }
                 "bug" => {
-                    let sealed = reader.word("a sealed run")?.text.clone();
-                    let mark = reader.word("the mark of a secret")?.text.clone();
+                    let sealed = reader.word("an encoded run")?.text.clone();
+                    let mark = reader.word("the hash of the secret")?.text.clone();
                     self.planted = Some(Planted { sealed, mark });
                 }
                 "question" if self.planted.is_some() => {
@@ -147,10 +159,10 @@ impl Exercise {
         let id = reader.word("an ID")?;
         let is_plain = |symbol: char| symbol.is_ascii_lowercase() || symbol.is_ascii_digit() || symbol == '-';
         if !id.text.chars().all(is_plain) {
-            return reader.wrong(id, "an ID has small letters, digits and \"-\" only");
+            return reader.wrong(id, "an ID may contain only lowercase letters, digits and \"-\"");
         }
         if self.items.iter().any(|item| item.id == id.text) {
-            return reader.wrong(id, "something else is called so");
+            return reader.wrong(id, "another question or task has this ID");
         }
         Ok((id.text.clone(), reader.number("a number of points")?))
     }
@@ -161,12 +173,13 @@ impl Exercise {
         let column = reader.column();
         let mut name = "world";
         if reader.take("in") {
-            name = &reader.word("the name of a world")?.text;
+            name = &reader.word("the name of a scenario")?.text;
         }
         let world = self.worlds.iter().position(|world| world.name == name);
         let known = self.worlds.iter().map(|world| world.name.as_str());
-        let world = world
-            .ok_or_else(|| reader.line.error(column, unknown("scenario beside this file", name, known)))?;
+        let missing =
+            || format!("the folder has no file {name}.scenario: {}", unknown("scenario", name, known));
+        let world = world.ok_or_else(|| reader.line.error(column, missing()))?;
         Ok((id, points, world))
     }
 
@@ -184,7 +197,7 @@ impl Exercise {
                 choices.push(names.choice(&mut reader)?);
             }
             if choices.len() < 2 {
-                return reader.error("two choices at least stand below, indented: choice NAME if CONDITION");
+                return reader.error("expected at least two indented lines below: choice NAME if CONDITION");
             }
         } else if let Some(line) = inner.first() {
             return Err(line.error(line.indent + 1, "only \"asks which\" has choices"));
@@ -196,11 +209,11 @@ impl Exercise {
     fn about_bug(&self, reader: &mut Reader<'_>, inner: &[Line]) -> Read<Item> {
         let (id, points) = self.id(reader)?;
         reader.keyword("asks")?;
-        let word = reader.word("what is asked")?;
+        let word = reader.word("a quantity")?;
         let Some((_, what)) = What::ALL.into_iter().find(|(name, _)| *name == word.text) else {
             return reader.wrong(
                 word,
-                unknown("question about a planted bug", &word.text, What::ALL.map(|(name, _)| name)),
+                unknown("question about an injected bug", &word.text, What::ALL.map(|(name, _)| name)),
             );
         };
         reader.end()?;
@@ -228,9 +241,9 @@ impl Exercise {
             match word.text.as_str() {
                 "at" => {
                     reader.keyword("most")?;
-                    deeds_max = Some(reader.number("a number of deeds")?);
-                    if !reader.take("deed") {
-                        reader.keyword("deeds")?;
+                    deeds_max = Some(reader.number("a number of actions")?);
+                    if !["action", "deed", "deeds"].iter().any(|word| reader.take(word)) {
+                        reader.keyword("actions")?;
                     }
                     reader.end()?;
                 }
@@ -246,7 +259,7 @@ impl Exercise {
     fn fits(&self, text: &Text) -> Result<(), String> {
         for item in &self.items {
             let Some(section) = text.sections.iter().find(|section| section.id == item.id) else {
-                return Err(format!("1:1: there is no section \"## {}\"", item.id));
+                return Err(format!("1:1: missing section \"## {}\"", item.id));
             };
             let choices: Vec<&str> = match &item.kind {
                 Kind::Question { measure: Measure::Which(choices), .. } => {
@@ -257,12 +270,12 @@ impl Exercise {
             };
             let told: Vec<&str> = section.choices.iter().map(|(name, _)| name.as_str()).collect();
             if let Some(missing) = choices.iter().find(|name| !told.contains(name)) {
-                let example = format!("- `{missing}` What it says.");
+                let example = format!("- `{missing}` The text of the choice.");
                 return Err(format!("1:1: the section {:?} has no text for the choice: {example}", item.id));
             }
             if let Some(other) = told.iter().find(|name| !choices.contains(name)) {
                 return Err(format!(
-                    "1:1: the section {:?} has a choice {other:?} that the exercise has not",
+                    "1:1: the section {:?} has a choice {other:?} that the exercise does not define",
                     item.id
                 ));
             }
@@ -286,7 +299,7 @@ fn moment(scenario: &Scenario, reader: &mut Reader<'_>) -> Read<Option<String>> 
     let word = reader.word("a moment")?;
     let known = scenario.moments();
     if known.is_empty() {
-        return reader.wrong(word, "the script names no moment; a step \"moment NAME\" does");
+        return reader.wrong(word, "the script has no moments; add a step \"moment NAME\"");
     }
     if !known.contains(&word.text.as_str()) {
         return reader.wrong(word, unknown("moment", &word.text, known));
@@ -297,13 +310,14 @@ fn moment(scenario: &Scenario, reader: &mut Reader<'_>) -> Read<Option<String>> 
 fn deeds(reader: &mut Reader<'_>) -> Read<Vec<String>> {
     let mut deeds = Vec::new();
     while let Some(word) = reader.peek() {
-        if !DEEDS.contains(&word.text.as_str()) {
-            return reader.wrong(word, unknown("deed", &word.text, DEEDS));
+        let verb = original_verb(&word.text);
+        if !DEEDS.contains(&verb) {
+            return reader.wrong(word, unknown("action", &word.text, DEEDS));
         }
         reader.next += 1;
-        deeds.push(word.text.clone());
+        deeds.push(verb.to_owned());
     }
-    if deeds.is_empty() { reader.error("name at least one deed") } else { Ok(deeds) }
+    if deeds.is_empty() { reader.error("expected at least one action") } else { Ok(deeds) }
 }
 
 impl Scenario {

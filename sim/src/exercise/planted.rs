@@ -71,13 +71,13 @@ fn place(violation: &Violation) -> &str {
 impl Planted {
     /// The flaw, and what it breaks in the run.
     fn played(&self) -> Result<(Flaw, Session, Violation), String> {
-        let token = unseal(&self.sealed).ok_or("exercise: the line \"bug\" was changed")?;
+        let token = unseal(&self.sealed).ok_or("exercise: the \"bug\" line is damaged")?;
         let (_, options, _) = shrink::parse(&token)?;
-        let flaw = options.flaw.ok_or("exercise: the line \"bug\" plants none")?;
+        let flaw = options.flaw.ok_or("exercise: the \"bug\" line injects no bug")?;
         let session = Session::begin(&Plot::new(Subject::Token(token), 1))?;
         let violation = session.failure(0).cloned();
         let violation = violation
-            .ok_or("in this version of Klamm the planted bug breaks nothing: make the exercise anew")?;
+            .ok_or("the injected bug causes no violation in this version of Klamm; create the exercise again with klamm lab bug")?;
         Ok((flaw, session, violation))
     }
 
@@ -139,7 +139,7 @@ pub(super) fn plant_as(secret: &str, machines_min: usize, tries_max: u64) -> Res
             return Ok(files(&token, &violation, &places, &choices, secret));
         }
     }
-    Err("no run was found that shows a bug well; take another secret".to_owned())
+    Err("no suitable run was found; use another secret".to_owned())
 }
 
 fn draw(stream: &mut Stream, count: usize) -> usize {
@@ -196,7 +196,7 @@ fn files(token: &str, violation: &Violation, places: &[String], flaws: &[Flaw], 
         flaws.iter().map(|flaw| (flaw.slug().to_owned(), flaw.mechanism().to_owned())).collect();
     let asked = [("promise", 1, &promises[..]), ("place", 1, &places[..]), ("mechanism", 4, &flaws[..])];
     let mut exercise = format!(
-        "# Made by klamm lab bug. Who has the secret grades it: klamm lab grade ANSWERS --exercise THIS-FOLDER --secret-file FILE\n\
+        "# Created by klamm lab bug. Grading needs the secret: klamm lab grade ANSWERS --exercise THIS-FOLDER --secret-file FILE\n\
          week 12\nbug {} {}\n",
         seal(token),
         mark(secret)

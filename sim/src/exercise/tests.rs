@@ -134,27 +134,32 @@ fn a_run_answers_what_is_asked() {
         let marks = exercise.judge(&key, &Answers::parse(&format!("lose = {answer}")).unwrap());
         marks.last().and_then(|mark| mark.reason.clone()).expect("it is not done")
     };
-    assert!(reason("1s kill n0").contains("it was not so: some record is lost"));
+    assert!(reason("1s kill n0").contains("not reached by the end of the run: some record is lost"));
     assert!(reason("1s power-off n0").contains("not allowed"));
-    assert!(reason("1 send p; 2 send p; 3 send p; 4 send p; 5 send p").contains("4 are allowed"));
-    assert!(reason("soon kill n0").contains("\"soon\" is no event"));
-    assert!(reason("900s kill n0").contains("come after its end"));
+    assert!(reason("1 send p; 2 send p; 3 send p; 4 send p; 5 send p").contains("at most 4 allowed"));
+    assert!(reason("soon kill n0").contains("unknown time \"soon\""));
+    assert!(reason("900s kill n0").contains("after the end of the run: 1 of 1"));
 }
 
 /// Goal: who writes an exercise is told what is wrong with it, and where.
 #[test]
 fn what_is_wrong_with_an_exercise_is_told_with_its_place() {
     for (file, from, to, told) in [
-        ("exercise", "week 4", "weak 4", "exercise:1:1: \"weak\" is no statement; did you mean \"week\"?"),
-        ("exercise", "leader of t-0", "leader of t-9", "exercise:2:39: \"t-9\" is no partition"),
-        ("exercise", "at calm", "at clam", "exercise:2:19: \"clam\" is no moment; did you mean \"calm\"?"),
+        ("exercise", "week 4", "weak 4", "exercise:1:1: unknown statement \"weak\"; did you mean \"week\"?"),
+        ("exercise", "leader of t-0", "leader of t-9", "exercise:2:39: unknown partition \"t-9\""),
+        ("exercise", "at calm", "at clam", "exercise:2:19: unknown moment \"clam\"; did you mean \"calm\"?"),
         ("exercise", "in calm", "in clam", "did you mean \"calm\"?"),
-        ("exercise", "copies of a", "copies of x", "\"x\" is no record of the script"),
-        ("exercise", "  choice disk if excused lost-by-power 2\n", "", "two choices at least"),
-        ("exercise", "at most 4 deeds", "at most x deeds", "\"x\" is not a number of deeds"),
-        ("en.md", "## lose", "## loose", "en.md:1:1: there is no section \"## lose\""),
+        ("exercise", "copies of a", "copies of x", "unknown record \"x\""),
+        ("exercise", "  choice disk if excused lost-by-power 2\n", "", "at least two indented lines"),
+        ("exercise", "at most 4 deeds", "at most x deeds", "expected a number of actions, found \"x\""),
+        ("en.md", "## lose", "## loose", "en.md:1:1: missing section \"## lose\""),
         ("en.md", "- `disk` Other\n", "", "has no text for the choice: - `disk`"),
-        ("world.scenario", "p sends a", "p sendz a", "world.scenario:13:5: \"sendz\""),
+        (
+            "world.scenario",
+            "p sends a",
+            "p sendz a",
+            "world.scenario:13:5: unknown producer action \"sendz\"",
+        ),
     ] {
         let mut files = example();
         let text = files.get_mut(file).expect("it is there");
@@ -167,7 +172,7 @@ fn what_is_wrong_with_an_exercise_is_told_with_its_place() {
     let text = files.get_mut("exercise").expect("it is there");
     *text = text.replace("lost-by-power 2", "lost-by-failover 2");
     let error = Exercise::read("example", &files).unwrap().key().expect_err("two choices are true");
-    assert!(error.contains("one has to be true; alone and disk is"), "{error}");
+    assert!(error.contains("must be true; true choices: alone and disk"), "{error}");
 }
 
 /// Goal: a page does an exercise from its first question to its last point, and sees no answer before it has given its own.

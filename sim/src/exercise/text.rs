@@ -34,6 +34,7 @@ impl Text {
     /// # Errors
     /// What is wrong, with the line.
     pub fn parse(text: &str) -> Result<Self, String> {
+        let text = crate::scenario::normalized(text);
         let mut read = Self::default();
         let mut is_code = false;
         let mut block: Vec<&str> = Vec::new();
@@ -52,14 +53,14 @@ impl Text {
             if let Some(title) = line.strip_prefix("# ") {
                 if !read.title.is_empty() {
                     return Err(format!(
-                        "{number}:1: there is a title already; a question begins with \"## ID\""
+                        "{number}:1: second title; start the section of a question with \"## ID\""
                     ));
                 }
                 title.trim().clone_into(&mut read.title);
             } else if let Some(heading) = line.strip_prefix("## ") {
                 let (id, heading) = heading.trim().split_once(' ').unwrap_or((heading.trim(), ""));
                 if read.sections.iter().any(|section| section.id == id) {
-                    return Err(format!("{number}:4: {id:?} has a section already"));
+                    return Err(format!("{number}:4: duplicate section {id:?}"));
                 }
                 let (id, heading) = (id.to_owned(), heading.trim().to_owned());
                 read.sections.push(Section { id, heading, ..Section::default() });
@@ -71,11 +72,11 @@ impl Text {
             }
         }
         if is_code {
-            return Err("1:1: a code block is not closed: its last line is ```".to_owned());
+            return Err("1:1: a code block is not closed; end it with a line of ```".to_owned());
         }
         read.take(&block.join("\n"), is_after);
         if read.title.is_empty() {
-            Err("1:1: the first line is the title: \"# TITLE\"".to_owned())
+            Err("1:1: missing title; start the file with \"# TITLE\"".to_owned())
         } else {
             Ok(read)
         }
