@@ -16,6 +16,7 @@ pub mod program;
 pub mod run;
 mod services;
 pub mod shrink;
+mod timing;
 pub mod workloads;
 pub mod world;
 

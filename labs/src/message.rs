@@ -41,7 +41,11 @@ pub fn shown(text: &str) -> String {
             break;
         }
         if symbol.is_control() || is_format(symbol) {
-            shown.extend(symbol.escape_default());
+            // JSON's escapes, which the authors of these programs know.
+            match symbol {
+                '\n' | '\r' | '\t' => shown.extend(symbol.escape_default()),
+                _ => shown.push_str(&format!("\\u{:04x}", u32::from(symbol))),
+            }
         } else {
             shown.push(symbol);
         }
@@ -67,11 +71,11 @@ impl Message {
     /// # Errors
     /// What should have stood there.
     pub fn parse(line: &str, node: &str) -> Result<Self, Mistake> {
-        let value: Value = serde_json::from_str(line)
-            .map_err(|_| Mistake::new("a message: one JSON object in one line", shown(line)))?;
+        let value: Value =
+            serde_json::from_str(line).map_err(|_| Mistake::new("one JSON object per line", shown(line)))?;
         let text = |name: &str| value.get(name).and_then(Value::as_str).map(str::to_owned);
         if !value.is_object() {
-            return Err(Mistake::new("a message: one JSON object in one line", shown(line)));
+            return Err(Mistake::new("one JSON object per line", shown(line)));
         }
         match text("src") {
             Some(src) if src == node => {}
@@ -84,7 +88,7 @@ impl Message {
             }
         }
         let Some(dest) = text("dest") else {
-            return Err(Mistake::new("\"dest\", the name of who gets the message", shown(line)));
+            return Err(Mistake::new("\"dest\", the name of the recipient", shown(line)));
         };
         let body = value.get("body").cloned().unwrap_or_default();
         if !body.is_object() {
@@ -133,7 +137,7 @@ mod tests {
     #[test]
     fn what_is_no_message_is_told_in_its_own_words() {
         for (line, expected, seen) in [
-            ("hello \u{1b}[31m", "one JSON object", "hello \\u{1b}[31m"),
+            ("hello \u{1b}[31m", "one JSON object", "hello \\u001b[31m"),
             ("", "one JSON object", "an empty line"),
             ("[1]", "one JSON object", "[1]"),
             (r#"{"src":"n2","dest":"c1","body":{}}"#, "\"src\": \"n1\"", "\"n2\""),

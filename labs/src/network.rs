@@ -88,11 +88,11 @@ impl Fault {
             Kind::Partition => {
                 let side: Vec<String> = side.iter().map(|node| format!("n{}", node + 1)).collect();
                 let verb = if side.len() == 1 { "is" } else { "are" };
-                format!("{} {verb} cut off from the other nodes", side.join(" and "))
+                format!("{} {verb} partitioned from the other nodes", side.join(" and "))
             }
             Kind::Loss => "some messages between nodes are lost".to_owned(),
-            Kind::Delay => "some messages between nodes are late".to_owned(),
-            Kind::Duplicate => "some messages between nodes arrive twice".to_owned(),
+            Kind::Delay => "some messages between nodes are delayed".to_owned(),
+            Kind::Duplicate => "some messages between nodes are duplicated".to_owned(),
         };
         format!("{what} from {from} to {until} ms")
     }

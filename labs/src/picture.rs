@@ -38,7 +38,7 @@ impl Picture {
         let mut text = format!("{:>6}  {}\n", "ms", self.heading);
         for (number, row) in self.rows.iter().enumerate() {
             if number == ROWS.0 && self.left_out > 0 {
-                text.push_str(&format!("{:>6}  ({} messages are left out)\n", "", self.left_out));
+                text.push_str(&format!("{:>6}  ({} messages omitted)\n", "", self.left_out));
             }
             let line = format!("{:>6}  {}  {}", row.time, row.lanes, row.text);
             text.push_str(&if row.is_lost { mark(line) } else { line });
@@ -103,11 +103,11 @@ pub fn draw(run: &Run) -> Picture {
     let row = |passage: &&Passage| {
         let is_lost = matches!(passage.fate, Fate::CutOff | Fate::Lost);
         let note = match (passage.fate, passage.arrived) {
-            (Fate::CutOff, _) => "  ✕ cut off".to_owned(),
+            (Fate::CutOff, _) => "  ✕ network partition".to_owned(),
             (Fate::Lost, _) => "  ✕ lost".to_owned(),
-            (Fate::Again, Some(arrived)) => format!("  (a second time, at {arrived} ms)"),
+            (Fate::Again, Some(arrived)) => format!("  (duplicate, arrives at {arrived} ms)"),
             (_, Some(arrived)) if arrived > passage.sent + LATE => format!("  (arrives at {arrived} ms)"),
-            (_, None) => "  (still under way)".to_owned(),
+            (_, None) => "  (still in flight)".to_owned(),
             _ => String::new(),
         };
         let (from, to) = (lane(&passage.message.src), lane(&passage.message.dest));

@@ -114,7 +114,7 @@ impl Broken {
     /// A line of a program that is not what it should be.
     pub(crate) fn line(node: &str, number: u64, mistake: &Mistake) -> Self {
         let Mistake { expected, seen } = mistake;
-        Self::new("protocol", format!("line {number} of {node}'s output: expected {expected}; seen: {seen}"))
+        Self::new("protocol", format!("line {number} of {node}'s output: expected {expected}; found: {seen}"))
     }
 
     /// It is so grave that other seeds need not be tried: each would take as long.

@@ -55,7 +55,7 @@ fn request(current: Option<&Value>, body: &Value) -> (Value, Option<Value>) {
             (json!({ "type": "cas_ok" }), Some(field("to")))
         }
         ("cas", None) => (missing(), None),
-        (other, _) => (error(10, &format!("there is no request {other}")), None),
+        (other, _) => (error(10, &format!("unsupported request type {other}")), None),
     }
 }
 
@@ -90,11 +90,11 @@ impl Services {
             ("clock", "sleep") => {
                 let Some(time) = body.get("ms").and_then(Value::as_u64).filter(|time| *time <= SLEEP_MAX)
                 else {
-                    return (error(12, "ms is a number up to 60000"), 0);
+                    return (error(12, "ms must be an integer from 0 to 60000"), 0);
                 };
                 return (json!({ "type": "sleep_ok" }), time);
             }
-            (_, other) => error(10, &format!("{service} has no request {other}")),
+            (_, other) => error(10, &format!("{service} does not support the request type {other}")),
         };
         (answer, 0)
     }

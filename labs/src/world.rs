@@ -4,7 +4,7 @@
 //! thing that a run does not know beforehand. Time is simulated and jumps to the next event. Only where nothing happens for
 //! a while, and a program waits for a time of its own, does real time pass: as much as it wants, up to the next event.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -18,9 +18,10 @@ use crate::plan::{Plan, Question, stream};
 use crate::program::{Program, Recipe, wait};
 use crate::run::{Answer, Broken, Call, End, Fate, Passage, Run};
 use crate::services::{self, Services};
+use crate::timing;
 use crate::workloads::Workload;
 
-/// A client waits so long for an answer.
+/// The shortest timeout of a client. See [`Workload::timeout`].
 pub const PATIENCE: Ms = 1_000;
 /// Clients begin then, if the nodes are ready.
 const BEGIN: Ms = 50;
@@ -30,7 +31,6 @@ const SHORT: Ms = 40;
 const SETTLE: Ms = 500;
 /// So often nodes are asked whether they can serve.
 const PROBES: usize = 30;
-const MESSAGES_MAX: usize = 5_000;
 
 /// Processors that runs share. A run that waits for real time needs none.
 #[derive(Debug)]
@@ -87,6 +87,8 @@ struct World<'a> {
     passages: Vec<Passage>,
     /// Messages on each way.
     sent: BTreeMap<(usize, usize), u64>,
+    /// Calls that were forwarded under their client's name, with the node that may now respond.
+    forwarded: BTreeSet<(usize, usize)>,
     has_timers: bool,
 }
 
@@ -122,6 +124,7 @@ impl<'a> World<'a> {
             open: BTreeMap::new(),
             passages: Vec::new(),
             sent: BTreeMap::new(),
+            forwarded: BTreeSet::new(),
             has_timers: false,
         })
     }
@@ -137,8 +140,7 @@ impl<'a> World<'a> {
             {
                 if program.speaks_at_the_end() {
                     let sentence = format!(
-                        "{name} wrote its first answer only when its input had ended: stdout has to be flushed after \
-                         every line"
+                        "{name} wrote its first response only after its input was closed; flush stdout after every line"
                     );
                     run.broken = Some(Broken::new("no-answer", sentence));
                     break;
@@ -178,8 +180,10 @@ impl<'a> World<'a> {
         while !self.open.is_empty() || self.waiting.values().any(|questions| !questions.is_empty()) {
             self.step()?;
         }
-        self.pass(self.now.max(self.plan.healed()) + SETTLE)?;
-        for round in 1..=self.workload.rounds() {
+        let quiet = self.now.max(self.plan.healed());
+        self.pass(quiet + SETTLE)?;
+        for round in 1.. {
+            let is_overdue = self.now >= quiet + timing::RECOVERY;
             let questions = self.workload.last(&self.plan, round);
             if questions.is_empty() {
                 break;
@@ -192,7 +196,10 @@ impl<'a> World<'a> {
             while !self.open.is_empty() {
                 self.step()?;
             }
-            if self.workload.judge(&self.so_far()).is_none() {
+            let run = self.so_far();
+            let Some(broken) = self.workload.judge(&run) else { break };
+            if round >= self.workload.rounds() && (is_overdue || !timing::may_recover(&broken.promise, &run))
+            {
                 break;
             }
             self.pass(self.now + SETTLE)?;
@@ -234,7 +241,7 @@ impl<'a> World<'a> {
             None => Ok(()),
             Some(call) => {
                 let (node, what) = (call.node + 1, kind(&call.body));
-                Err(Broken::new("no-answer", format!("n{node} never answered “{what}” with “{what}_ok”")))
+                Err(Broken::new("no-answer", format!("n{node} did not respond to “{what}” with “{what}_ok”")))
             }
         }
     }
@@ -300,9 +307,15 @@ impl<'a> World<'a> {
         }
         self.has_timers = true;
         let began = Instant::now();
-        self.cores.give();
+        // A polling program needs its CPU while it waits: more such runs at once would make them miss their timers.
+        let is_idle = !self.programs.iter().any(Program::is_polling);
+        if is_idle {
+            self.cores.give();
+        }
         let has_spoken = wait(&mut pipes, Duration::from_millis(until - self.now));
-        self.cores.take();
+        if is_idle {
+            self.cores.take();
+        }
         let spoke = |node: &usize| pipes[*node].revents().is_some_and(|events| !events.is_empty());
         let spoke: Vec<usize> = (0..pipes.len()).filter(spoke).collect();
         if !has_spoken {
@@ -329,7 +342,8 @@ impl<'a> World<'a> {
         let number = self.calls.len();
         let mut question = body.clone();
         question["msg_id"] = json!(number + 1);
-        let given_up = self.schedule(self.now + PATIENCE, Event::GiveUp(number));
+        let timeout = if kind(&body) == "init" { timing::INIT } else { self.workload.timeout() };
+        let given_up = self.schedule(self.now + timeout, Event::GiveUp(number));
         self.open.insert(number, given_up);
         self.calls.push(Call { client, node, body, asked: (self.now, self.count), answer: None, round });
         let message = Message { src: format!("c{client}"), dest: self.names[node].clone(), body: question };
@@ -384,16 +398,33 @@ impl<'a> World<'a> {
         for line in lines {
             self.lines[node] += 1;
             let name = self.names[node].clone();
-            let read = Message::parse(line, &name).and_then(|message| self.route(node, message));
+            let read = Message::parse(line, &name)
+                .or_else(|mistake| self.forwarded_request(node, line).ok_or(mistake));
+            let read = read.and_then(|message| self.route(node, message));
             read.map_err(|mistake| Broken::line(&name, self.lines[node], &mistake))?;
         }
-        if self.passages.len() > MESSAGES_MAX {
+        if self.passages.len() > timing::messages_max(self.now) {
             let (count, questions) = (self.passages.len(), self.calls.len());
-            let sentence =
-                format!("{count} messages for {questions} questions: the nodes do not stop talking");
+            let sentence = format!("message storm: the nodes sent {count} messages for {questions} requests");
             return Err(Broken::new("storm", sentence));
         }
         Ok(())
+    }
+
+    /// A client's request that a node passes to another node unchanged, as the Raft followers of Maelstrom's tutorial do.
+    fn forwarded_request(&mut self, node: usize, line: &str) -> Option<Message> {
+        let value: Value = serde_json::from_str(line).ok()?;
+        let number = usize::try_from(value["body"]["msg_id"].as_u64()?).ok()?.checked_sub(1)?;
+        let call = self.calls.get(number).filter(|_| self.has_received(node, number))?;
+        let message = Message::parse(line, &format!("c{}", call.client)).ok()?;
+        let to = self.names.iter().position(|name| *name == message.dest)?;
+        self.forwarded.insert((number, to));
+        Some(message)
+    }
+
+    /// Whether a call was sent to a node, by its client or by another node.
+    fn has_received(&self, node: usize, call: usize) -> bool {
+        self.calls[call].node == node || self.forwarded.contains(&(call, node))
     }
 
     fn route(&mut self, node: usize, message: Message) -> Result<(), Mistake> {
@@ -419,22 +450,23 @@ impl<'a> World<'a> {
     fn check_answer(&self, node: usize, message: &Message) -> Result<(), Mistake> {
         let Message { dest, body, .. } = message;
         let asked = self.calls.iter().enumerate().rev();
-        let mut asked = asked.filter(|(_, call)| call.node == node && format!("c{}", call.client) == *dest);
+        let mut asked =
+            asked.filter(|(id, call)| self.has_received(node, *id) && format!("c{}", call.client) == *dest);
         let Some((last, _)) = asked.clone().next() else {
-            let expected = "\"dest\": a node, a service, or a client that has asked this node";
+            let expected = "\"dest\": a node, a service, or a client that has sent a request to this node";
             return Err(Mistake::new(expected, format!("\"dest\": \"{}\"", shown(dest))));
         };
         let reply = body.get("in_reply_to");
         let call = asked.find(|(id, _)| reply.and_then(Value::as_u64) == Some(*id as u64 + 1));
         let Some((_, call)) = call else {
             let seen = reply.map_or("no in_reply_to".to_owned(), |reply| format!("\"in_reply_to\": {reply}"));
-            let expected = format!("\"in_reply_to\": {}, the msg_id of the question", last + 1);
+            let expected = format!("\"in_reply_to\": {}, the msg_id of the request", last + 1);
             return Err(Mistake::new(expected, shown(&seen)));
         };
         let wanted = format!("{}_ok", kind(&call.body));
         match kind(body) {
             "error" if body.get("code").is_some_and(Value::is_i64) => Ok(()),
-            "error" => Err(Mistake::new("an error with \"code\", a whole number", shown(&body.to_string()))),
+            "error" => Err(Mistake::new("an error with an integer \"code\"", shown(&body.to_string()))),
             other if other == wanted => match other {
                 "init_ok" | "topology_ok" => Ok(()),
                 _ => self.workload.form(&call.body, body),

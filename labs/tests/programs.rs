@@ -94,19 +94,15 @@ fn whoever_misbehaves_is_stopped_and_told_why() {
         return;
     }
     for (what, promise, told) in [
-        (
-            "rubbish",
-            "protocol",
-            "expected a message: one JSON object in one line; seen: Hello, \\u{1b}[2Jworld!",
-        ),
-        ("computes", "hangs", "it computes and does not come to rest"),
-        ("ends", "ended", "exit code 7 and should have gone on; its last words: KeyError: 'colour'"),
+        ("rubbish", "protocol", "expected one JSON object per line; found: Hello, \\u001b[2Jworld!"),
+        ("computes", "hangs", "it keeps using the CPU"),
+        ("ends", "ended", "code 7 before the end of the test; last line on stderr: KeyError: 'colour'"),
         ("flood", "output", "bytes of output"),
-        ("memory", "memory", "200 MiB are allowed"),
-        ("forks", "processes", "16 are allowed"),
-        ("answers-others", "protocol", "the msg_id of the question; seen: \"in_reply_to\": 4711"),
-        ("silent", "no-answer", "no fault was in the way"),
-        ("unflushed", "no-answer", "stdout has to be flushed"),
+        ("memory", "memory", "the limit is 200 MiB"),
+        ("forks", "processes", "the limit is 16"),
+        ("answers-others", "protocol", "the msg_id of the request; found: \"in_reply_to\": 4711"),
+        ("silent", "no-answer", "no fault was active"),
+        ("unflushed", "no-answer", "flush stdout"),
     ] {
         let broken = first(test("echo", &recipe(&folder("tests/programs/misbehave.py"), what), 2));
         let broken = broken.unwrap_or_else(|| panic!("{what} passes"));
@@ -122,6 +118,37 @@ fn time_of_its_own_passes_where_nothing_else_happens() {
             let recipe = recipe(&folder("tests/programs/misbehave.py"), what);
             assert_eq!(first(test("echo", &recipe, 2)), None, "{what}");
         }
+    }
+}
+
+/// One run with two nodes of a program in `timers.py`.
+fn with_timers(workload: &str, program: &str) -> Option<Broken> {
+    let mut recipe = recipe(&folder("tests/programs/timers.py"), program);
+    recipe.limits.time = Limits::default().time;
+    let campaign = Campaign {
+        workload: find(workload).expect("it is there"),
+        recipe: &recipe,
+        seeds: vec![1],
+        choice: Choice { nodes: Some(2), ..Choice::default() },
+        jobs: 1,
+        failures_max: 1,
+    };
+    campaign.again(1).expect("python3 starts").broken
+}
+
+#[test]
+fn maelstroms_timeouts_apply() {
+    if has_python() {
+        assert_eq!(with_timers("echo", "slow"), None);
+        assert_eq!(with_timers("g-counter", "gossip"), None);
+        assert_eq!(with_timers("g-counter", "late").expect("12 s is too late").promise, "lost-addition");
+    }
+}
+
+#[test]
+fn a_node_may_poll_its_input_and_forward_requests_unchanged() {
+    if has_python() {
+        assert_eq!(with_timers("lin-kv", "polling"), None);
     }
 }
 
@@ -203,7 +230,7 @@ fn a_class_is_graded_each_by_its_own_work() {
     assert_eq!(rows, ["'=bob", "ann", "eve", "zoe"]);
     let points: Vec<f64> = grades.iter().map(|grade| grade.total().0).collect();
     assert_eq!(points, [0.0, 2.0, 0.0, 0.0], "{table}");
-    assert!(table.contains("nothing says how to start it"), "{table}");
+    assert!(table.contains("the submission has none of"), "{table}");
     std::fs::remove_dir_all(&place).expect("it is ours");
 }
 

@@ -1,5 +1,6 @@
 //! Points for many submissions, by a rubric and by seeds that nobody can guess.
 
+mod archive;
 mod rubric;
 mod submission;
 pub mod tables;
@@ -8,6 +9,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+pub use archive::submitted_files;
 pub use rubric::{Item, Rubric};
 pub use submission::{Submission, submissions};
 
@@ -101,7 +103,7 @@ pub fn grade(
         let verdicts = match campaign.run(|_| {}) {
             Ok(verdicts) => verdicts,
             Err(error) => {
-                marks.push(mark(item, (0, 0), Some(format!("it cannot be started: {error}")), None));
+                marks.push(mark(item, (0, 0), Some(format!("cannot start the program: {error}")), None));
                 continue;
             }
         };

@@ -59,10 +59,14 @@ struct Fields<'a> {
 impl<'a> Fields<'a> {
     fn new(of: String, value: &'a Value, known: &[&str]) -> Result<Self, String> {
         let Some(fields) = value.as_object() else {
-            return Err(format!("{of} has to be an object, not {}", shown(&value.to_string())));
+            return Err(format!("{of} must be an object, not {}", shown(&value.to_string())));
         };
         match fields.keys().find(|name| !known.contains(&name.as_str())) {
-            Some(name) => Err(format!("{of} has no field {}; there are {}", shown(name), known.join(", "))),
+            Some(name) => Err(format!(
+                "{of} has an unknown field {}; expected one of: {}",
+                shown(name),
+                known.join(", ")
+            )),
             None => Ok(Self { of, fields }),
         }
     }
@@ -74,7 +78,7 @@ impl<'a> Fields<'a> {
         read: impl Fn(&'a Value) -> Option<T>,
     ) -> Result<Option<T>, String> {
         let Some(value) = self.fields.get(name) else { return Ok(None) };
-        let wrong = || format!("{name} of {} has to be {what}, not {}", self.of, shown(&value.to_string()));
+        let wrong = || format!("{name} of {} must be {what}, not {}", self.of, shown(&value.to_string()));
         read(value).ok_or_else(wrong).map(Some)
     }
 }
@@ -93,12 +97,12 @@ impl Rubric {
     /// # Errors
     /// What is wrong, in one sentence.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let value: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
+        let value: Value = serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"))?;
         let known = ["run", "build", "seconds", "memory_mib", "processes", "items"];
         let fields = Fields::new("the rubric".to_owned(), &value, &known)?;
-        let list = "a list of words, as in [\"python3\", \"main.py\"]";
+        let list = "a list of strings, as in [\"python3\", \"main.py\"]";
         let positive = |value: &Value| value.as_u64().filter(|number| (1..=1 << 20).contains(number));
-        let number = "a whole number above 0";
+        let number = "a positive integer";
         let mut limits = Limits::default();
         if let Some(seconds) = fields.get("seconds", number, positive)? {
             limits.time = Duration::from_secs(seconds);
@@ -136,7 +140,7 @@ fn item(place: usize, value: &Value) -> Result<Item, String> {
     let names: Vec<&str> = workloads::ALL.iter().map(|workload| workload.name()).collect();
     let what = format!("one of {}", names.join(", "));
     let workload = fields.get("workload", &what, |value| workloads::find(value.as_str()?))?;
-    let workload = workload.ok_or_else(|| format!("item {place} has no workload: {what}"))?;
+    let workload = workload.ok_or_else(|| format!("item {place} has no workload; expected {what}"))?;
     let points = fields.get("points", "a number of points", |value| {
         value.as_f64().filter(|points| (0.0..=POINTS_MAX).contains(points))
     })?;
@@ -151,7 +155,7 @@ fn item(place: usize, value: &Value) -> Result<Item, String> {
     })?;
     Ok(Item {
         name: fields
-            .get("name", "a text", |value| value.as_str().filter(|name| !name.is_empty()))?
+            .get("name", "a non-empty string", |value| value.as_str().filter(|name| !name.is_empty()))?
             .unwrap_or(workload.name())
             .to_owned(),
         workload,
@@ -172,16 +176,16 @@ mod tests {
     #[test]
     fn a_wrong_rubric_is_told_by_what_is_wrong() {
         for (text, told) in [
-            ("[", "not JSON"),
-            ("[]", "has to be an object"),
+            ("[", "invalid JSON"),
+            ("[]", "must be an object"),
             ("{}", "no items"),
             (r#"{"items":[{}]}"#, "item 1 has no workload"),
             (r#"{"items":[{"workload":"ech"}]}"#, "one of echo, unique-ids"),
             (r#"{"items":[{"workload":"echo"}]}"#, "has no points"),
             (r#"{"items":[{"workload":"echo","points":-1}]}"#, "a number of points"),
-            (r#"{"items":[{"workload":"echo","point":1}]}"#, "has no field point"),
+            (r#"{"items":[{"workload":"echo","point":1}]}"#, "unknown field point"),
             (r#"{"items":[{"workload":"echo","points":1},{"workload":"echo","points":1}]}"#, "two items"),
-            (r#"{"run":"a","items":[{"workload":"echo","points":1}]}"#, "a list of words"),
+            (r#"{"run":"a","items":[{"workload":"echo","points":1}]}"#, "a list of strings"),
         ] {
             let error = Rubric::parse(text).unwrap_err();
             assert!(error.contains(told), "{text}: {error}");

@@ -12,8 +12,9 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::Rubric;
+use super::archive::{is_metadata, program_folder, restore_scripts};
 use crate::message::shown;
-use crate::program::Recipe;
+use crate::program::{Recipe, environment};
 
 /// Somebody's program.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +37,7 @@ const STARTS: [(&str, &[&str]); 6] = [
     ("main", &["./main"]),
 ];
 
-/// The submissions in a directory, by name. Hidden files and the rubric are none.
+/// The submissions in a directory, by name. Hidden files, the metadata of archives and the rubric are skipped.
 ///
 /// # Errors
 /// The directory cannot be read.
@@ -47,7 +48,7 @@ pub fn submissions(directory: &Path, rubric: &Path) -> io::Result<Vec<Submission
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let is_rubric = rubric.is_some() && path.canonicalize().ok() == rubric;
-        if !name.starts_with('.') && !is_rubric && (path.is_dir() || path.is_file()) {
+        if !is_metadata(&name) && !is_rubric && (path.is_dir() || path.is_file()) {
             found.push(Submission { name, path });
         }
     }
@@ -63,20 +64,22 @@ impl Submission {
             fs::remove_dir_all(&directory)?;
         }
         if self.path.is_dir() {
-            copy(&self.path, &directory)?;
+            copy(&program_folder(&self.path, rubric)?, &directory)?;
         } else {
             fs::create_dir_all(&directory)?;
             fs::copy(&self.path, directory.join(&self.name))?;
         }
         let mark = format!("{}-{}", std::process::id(), place.display());
+        restore_scripts(&directory, &rubric.build)?;
         if let Err(reason) = self.build(rubric, &directory, &mark) {
             return Ok(Err(reason));
         }
         let Some(mut command) = self.command(rubric, &directory) else {
             let names: Vec<&str> = STARTS.iter().map(|(name, _)| *name).collect();
-            let reason = format!("nothing says how to start it: there is no {}", names.join(", "));
+            let reason = format!("cannot start the program: the submission has none of {}", names.join(", "));
             return Ok(Err(reason));
         };
+        restore_scripts(&directory, &command)?;
         // Whose folder a relative path means is not the same on every system.
         if command[0].contains('/') {
             command[0] = directory.join(&command[0]).to_string_lossy().into_owned();
@@ -110,11 +113,12 @@ impl Submission {
         let Some((program, arguments)) = rubric.build.split_first() else { return Ok(()) };
         let log = directory.with_extension("log");
         let output = || File::create(&log).and_then(|file| Ok((file.try_clone()?, file)));
-        let (stdout, stderr) = output().map_err(|error| format!("its build has no log: {error}"))?;
+        let (stdout, stderr) = output().map_err(|error| format!("cannot create the build log: {error}"))?;
         let mut command = Command::new(program);
+        environment::fix(&mut command);
         command.args(arguments.iter().map(|word| word.replace("{file}", &self.name))).current_dir(directory);
         command.stdin(Stdio::null()).stdout(stdout).stderr(stderr).env("KLAMM_LAB", mark).process_group(0);
-        let mut child = command.spawn().map_err(|error| format!("{program} cannot be started: {error}"))?;
+        let mut child = command.spawn().map_err(|error| format!("cannot start {program}: {error}"))?;
         let began = Instant::now();
         let status = loop {
             match child.try_wait() {
@@ -128,7 +132,7 @@ impl Submission {
                 let _ = kill_process_group(group, Signal::KILL);
             }
             let _ = child.wait();
-            return Err(format!("its build takes longer than {} s", BUILD.as_secs()));
+            return Err(format!("the build took longer than {} s", BUILD.as_secs()));
         }
         if status.is_some_and(|status| status.success()) {
             return Ok(());
@@ -136,7 +140,7 @@ impl Submission {
         let log = fs::read(&log).unwrap_or_default();
         let log = String::from_utf8_lossy(&log[log.len().saturating_sub(4096)..]).into_owned();
         let told = log.lines().find(|line| line.contains("error")).or(log.lines().last()).unwrap_or_default();
-        Err(format!("it cannot be built: {}", shown(told.trim())))
+        Err(format!("the build failed: {}", shown(told.trim())))
     }
 }
 

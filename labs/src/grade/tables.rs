@@ -46,15 +46,15 @@ fn rounded(points: f64) -> f64 {
 pub fn explanation(mark: &Mark) -> String {
     let (held, tried) = mark.seeds;
     let mut text = match &mark.reason {
-        None if tried == 0 => "It is right.".to_owned(),
-        None => format!("All {tried} hidden runs keep the promise."),
+        None if tried == 0 => "Correct.".to_owned(),
+        None => format!("All {tried} hidden runs passed."),
         Some(reason) => reason.clone(),
     };
     if held < tried {
-        text.push_str(&format!("\n{held} of {tried} hidden runs kept the promise."));
+        text.push_str(&format!("\n{held} of {tried} hidden runs passed."));
     }
     if let Some(trace) = &mark.trace {
-        text.push_str(&format!("\n\nThe shortest run that fails in this way:\n\n{trace}"));
+        text.push_str(&format!("\n\nShortest failing run:\n\n{trace}"));
     }
     text
 }

@@ -4,6 +4,7 @@
 //! program need not know of it. Whatever it does, it can only harm itself: time, memory, output and processes have limits,
 //! and its whole group of processes ends with it.
 
+pub(crate) mod environment;
 #[cfg(target_os = "linux")]
 mod watch;
 #[cfg(not(target_os = "linux"))]
@@ -56,7 +57,7 @@ struct Usage {
 pub struct Recipe {
     /// The program and its arguments.
     pub command: Vec<OsString>,
-    /// Where it runs; here if not given.
+    /// Where it runs; here if not given. With a directory, it inherits only the variables that locate tools.
     pub directory: Option<PathBuf>,
     /// What it may use.
     pub limits: Limits,
@@ -93,6 +94,10 @@ const PAUSES: (Duration, Duration) = (Duration::from_micros(40), Duration::from_
 const CHECKS: Duration = Duration::from_millis(10);
 /// A program that neither computes nor rests waits for something else: a disk, a busy machine.
 const STUCK: Duration = Duration::from_secs(30);
+/// A program that uses this much CPU time after its first output, without ever blocking, polls its input in a loop.
+const POLLING: Duration = Duration::from_millis(700);
+/// The turn of such a program ends when it has read its input and has written nothing for this long.
+const POLLING_SILENCE: Duration = Duration::from_millis(3);
 /// What is kept of stderr: so much of its beginning, and so much of its end.
 const KEPT: (usize, usize) = (8 << 10, 24 << 10);
 
@@ -111,6 +116,9 @@ pub struct Program {
     written: u64,
     log: Log,
     is_over: bool,
+    has_had_turn: bool,
+    /// It never blocks, so it runs in real time.
+    is_polling: bool,
 }
 
 impl Program {
@@ -122,11 +130,11 @@ impl Program {
         let (program, arguments) = recipe.command.split_first().ok_or(ErrorKind::InvalidInput)?;
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // Otherwise Python's sets are in another order each time.
-        command.env("PYTHONHASHSEED", "0").env(MARK, &recipe.mark).process_group(0);
         if let Some(directory) = &recipe.directory {
-            command.current_dir(directory);
+            environment::isolate(command.current_dir(directory));
         }
+        environment::fix(&mut command);
+        command.env(MARK, &recipe.mark).process_group(0);
         let mut child = command.spawn()?;
         let piped = "asked for above";
         let (stdin, stdout) = (child.stdin.take().expect(piped), child.stdout.take().expect(piped));
@@ -147,6 +155,8 @@ impl Program {
             written: 0,
             log: Log::default(),
             is_over: false,
+            has_had_turn: false,
+            is_polling: false,
         })
     }
 
@@ -159,6 +169,8 @@ impl Program {
         let (mut lines, mut pause) = (Vec::new(), PAUSES.0);
         let began = Instant::now();
         let (mut checked, mut used) = (began, None);
+        let is_first = !core::mem::replace(&mut self.has_had_turn, true);
+        let (mut active, mut used_at_output) = (began, None);
         loop {
             let stdin = self.stdin.as_mut().expect("a program whose input was ended gets no turn");
             if !rest.is_empty() {
@@ -173,10 +185,17 @@ impl Program {
                 rest.is_empty() && rustix::io::ioctl_fionread(&*stdin).is_ok_and(|unread| unread == 0);
             let look = if is_read { self.watch.look() } else { Look::Busy };
             let got = self.drain(&mut lines)?;
+            if got > 0 || !is_read {
+                active = Instant::now();
+            }
             match look {
                 Look::Gone => return Err(self.ended(&mut lines)),
                 Look::Resting if got < PIPE_MIN => return Ok(lines),
                 _ if got > 0 => continue,
+                _ if self.is_polling && is_read && active.elapsed() >= POLLING_SILENCE => {
+                    self.check(&mut used, began.elapsed(), is_read)?;
+                    return Ok(lines);
+                }
                 _ => {}
             }
             if checked.elapsed() >= CHECKS {
@@ -185,6 +204,10 @@ impl Program {
                     return Err(self.ended(&mut lines));
                 }
                 self.check(&mut used, began.elapsed(), is_read)?;
+                if is_first && !lines.is_empty() {
+                    let time = self.watch.usage().time;
+                    self.is_polling = time.saturating_sub(*used_at_output.get_or_insert(time)) >= POLLING;
+                }
             }
             self.wait(pause);
             pause = (pause * 2).min(PAUSES.1);
@@ -198,7 +221,12 @@ impl Program {
 
     /// Whether one of its threads waits for a time, not only for input.
     pub(crate) fn waits_for_time(&mut self) -> bool {
-        self.watch.waits_for_time()
+        self.is_polling || self.watch.waits_for_time()
+    }
+
+    /// Whether it uses a CPU all the time, even when it has nothing to do.
+    pub(crate) fn is_polling(&self) -> bool {
+        self.is_polling
     }
 
     /// What it has written to stderr, shortened.
@@ -239,7 +267,9 @@ impl Program {
             }
             self.bounded(count, "stdout")?;
             if self.partial.len() > LINE_MAX {
-                return Err(self.beyond("output", format_args!("a line of more than {LINE_MAX} bytes")));
+                return Err(
+                    self.beyond("output", format_args!("it wrote a line of more than {LINE_MAX} bytes"))
+                );
             }
         }
         while let Some(count) = self.stderr.as_mut().and_then(|stderr| available(stderr, &mut buffer)) {
@@ -261,7 +291,10 @@ impl Program {
         let limit = self.limits.output;
         Err(self.beyond(
             "output",
-            format_args!("{} bytes of output, the last to {stream}; {limit} are allowed", self.written),
+            format_args!(
+                "it wrote {} bytes of output, most recently to {stream}; the limit is {limit}",
+                self.written
+            ),
         ))
     }
 
@@ -270,22 +303,24 @@ impl Program {
         let limits = self.limits;
         let computed = usage.time.saturating_sub(*used.get_or_insert(usage.time));
         if usage.processes > limits.processes {
-            let seen = format!("{} processes; {} are allowed", usage.processes, limits.processes);
+            let seen = format!("it has {} processes; the limit is {}", usage.processes, limits.processes);
             return Err(self.beyond("processes", seen));
         }
         if usage.memory > limits.memory {
             let (seen, limit) = (usage.memory >> 20, limits.memory >> 20);
-            return Err(self.beyond("memory", format_args!("{seen} MiB of memory; {limit} MiB are allowed")));
+            return Err(
+                self.beyond("memory", format_args!("it uses {seen} MiB of memory; the limit is {limit} MiB"))
+            );
         }
         // Computing time, so that a slow machine changes no verdict; whoever neither computes nor rests gets more.
         if computed > limits.time || waited > limits.time + STUCK {
             let what = match (computed > limits.time, is_read) {
-                (true, _) => "it computes and does not come to rest",
-                (false, true) => "it neither computes nor rests",
+                (true, _) => "it keeps using the CPU and never waits for input",
+                (false, true) => "it is blocked on something other than its input",
                 (false, false) => "it does not read its input",
             };
             let seconds = limits.time.as_secs_f32();
-            let sentence = format!("{} hangs: {what}; {seconds} s are allowed for one message", self.name);
+            let sentence = format!("{} hangs: {what}; the limit is {seconds} s per message", self.name);
             return Err(Broken::new("hangs", sentence));
         }
         Ok(())
@@ -309,11 +344,13 @@ impl Program {
         }
         let how = match status {
             Ok(Some(status)) => ending(status),
-            _ => "has closed its output".to_owned(),
+            _ => "closed its stdout".to_owned(),
         };
-        let last =
-            self.log.last_line().map(|line| format!("; its last words: {}", crate::message::shown(&line)));
-        let sentence = format!("{} {how} and should have gone on{}", self.name, last.unwrap_or_default());
+        let last = self
+            .log
+            .last_line()
+            .map(|line| format!("; last line on stderr: {}", crate::message::shown(&line)));
+        let sentence = format!("{} {how} before the end of the test{}", self.name, last.unwrap_or_default());
         Broken::new("ended", sentence)
     }
 
@@ -350,9 +387,9 @@ fn end(child: &mut Child) {
 fn ending(status: ExitStatus) -> String {
     use std::os::unix::process::ExitStatusExt as _;
     match (status.code(), status.signal()) {
-        (Some(code), _) => format!("has ended with exit code {code}"),
-        (_, Some(signal)) => format!("was ended by signal {signal}"),
-        _ => "has ended".to_owned(),
+        (Some(code), _) => format!("exited with code {code}"),
+        (_, Some(signal)) => format!("was killed by signal {signal}"),
+        _ => "exited".to_owned(),
     }
 }
 
@@ -397,7 +434,7 @@ impl Log {
     fn text(&self) -> String {
         let mut text = String::from_utf8_lossy(&self.first).into_owned();
         if self.left_out > 0 {
-            text.push_str(&format!("\n({} bytes are left out)\n", self.left_out));
+            text.push_str(&format!("\n({} bytes omitted)\n", self.left_out));
         }
         text + &String::from_utf8_lossy(&self.last)
     }

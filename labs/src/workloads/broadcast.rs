@@ -20,7 +20,7 @@ impl Workload for Broadcast {
     }
 
     fn about(&self) -> &'static str {
-        "brings each message to every node"
+        "every acknowledged message must reach every node"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -66,7 +66,8 @@ impl Workload for Broadcast {
         for call in &run.calls {
             if let Some(invented) = messages(call).and_then(|seen| seen.difference(&known).next().cloned()) {
                 let (node, who, invented) = (call.node + 1, call.who(), shown(&invented));
-                let sentence = format!("n{node} told {who} of the message {invented}, which nobody has sent");
+                let sentence =
+                    format!("n{node} returned the message {invented} to {who}, but no client broadcast it");
                 return Some(Broken::new("invented-message", sentence));
             }
         }
@@ -91,7 +92,7 @@ impl Workload for Broadcast {
                     }
                 };
                 let sentence = format!(
-                    "n{node} does not know {} in the end{after}, although n{from} had confirmed {} to {who}",
+                    "the final read on n{node} lacks {}{after}, although n{from} acknowledged {} to {who}",
                     listed(&names),
                     names[0],
                 );

@@ -21,7 +21,7 @@ impl Workload for Echo {
     }
 
     fn about(&self) -> &'static str {
-        "answers with the value it was sent"
+        "the response must contain the value of the request"
     }
 
     fn faults(&self) -> &'static [Kind] {

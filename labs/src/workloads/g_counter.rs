@@ -18,7 +18,7 @@ impl Workload for GCounter {
     }
 
     fn about(&self) -> &'static str {
-        "adds up what all nodes were given"
+        "a grow-only counter: every node must converge to the sum of all additions"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -34,7 +34,7 @@ impl Workload for GCounter {
 
     fn form(&self, question: &Value, answer: &Value) -> Result<(), Mistake> {
         if kind(question) == "read" {
-            formed(answer, "value", "a whole number", Value::as_i64)?;
+            formed(answer, "value", "an integer", Value::as_i64)?;
         }
         Ok(())
     }
@@ -62,11 +62,13 @@ impl Workload for GCounter {
             let promise = if value < certain { "lost-addition" } else { "added-twice" };
             let sum = match possible {
                 0 => format!("the sum of all additions is {certain}"),
-                _ => format!("confirmed additions have the sum {certain}, others up to {possible} more"),
+                _ => {
+                    format!("acknowledged additions sum to {certain}, and unacknowledged ones to {possible}")
+                }
             };
             return Some(Broken::new(
                 promise,
-                format!("n{} counts {value} in the end, but {sum}", call.node + 1),
+                format!("the final read on n{} returned {value}, but {sum}", call.node + 1),
             ));
         }
         unanswered(run).or_else(|| useless(run))

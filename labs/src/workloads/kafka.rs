@@ -52,7 +52,7 @@ impl Workload for Kafka {
     }
 
     fn about(&self) -> &'static str {
-        "keeps logs with offsets, and what consumers have committed"
+        "replicated logs with offsets and committed consumer offsets"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -95,7 +95,7 @@ impl Workload for Kafka {
 
     fn form(&self, question: &Value, answer: &Value) -> Result<(), Mistake> {
         match kind(question) {
-            "send" => formed(answer, "offset", "a whole number", Value::as_i64).map(|_| ()),
+            "send" => formed(answer, "offset", "an integer", Value::as_i64).map(|_| ()),
             "poll" => {
                 let what = "lists of [offset, message] by key";
                 let logs = formed(answer, "msgs", what, logs)?;
@@ -105,7 +105,7 @@ impl Workload for Kafka {
                         continue;
                     };
                     if *first < wanted {
-                        let expected = format!("messages of {key} from offset {wanted} on, as asked");
+                        let expected = format!("messages of {key} starting at the requested offset {wanted}");
                         return Err(Mistake::new(expected, shown(&answer["msgs"].to_string())));
                     }
                 }
@@ -149,12 +149,13 @@ fn ahead(run: &Run) -> Option<Broken> {
             let highest = committed(&key, answer.at.1);
             // Some say 0 or -1 where there is nothing.
             if offset > highest.unwrap_or(0) {
-                let highest = highest.map_or("nobody had committed any".to_owned(), |highest| {
-                    format!("the highest that anybody had committed is {highest}")
+                let highest = highest.map_or("no client had committed an offset".to_owned(), |highest| {
+                    format!("the highest offset that a client had committed is {highest}")
                 });
                 let (node, who) = (call.node + 1, call.who());
-                let sentence =
-                    format!("n{node} told {who} of the committed offset {offset} of {key}, but {highest}");
+                let sentence = format!(
+                    "n{node} returned the committed offset {offset} of {key} to {who}, but {highest}"
+                );
                 return Some(Broken::new("garbage-commit", sentence));
             }
         }

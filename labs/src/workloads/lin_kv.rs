@@ -65,7 +65,7 @@ impl Workload for LinKv {
     }
 
     fn about(&self) -> &'static str {
-        "keeps a value for each key, as if there were a single copy"
+        "a linearizable key-value store with read, write and cas"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -98,6 +98,10 @@ impl Workload for LinKv {
         vec![read(0), read(1)]
     }
 
+    fn timeout(&self) -> crate::Ms {
+        crate::world::PATIENCE
+    }
+
     fn rounds(&self) -> usize {
         1
     }
@@ -122,9 +126,9 @@ impl Workload for LinKv {
 fn explain(run: &Run, key: &str, steps: &[Step<Operation>], number: usize) -> Broken {
     let call = &run.calls[number];
     let saw = match operation(call) {
-        Some(Operation::Read(None)) => format!("read key {key} and was told that it does not exist"),
+        Some(Operation::Read(None)) => format!("found that key {key} does not exist"),
         Some(Operation::Read(Some(value))) => format!("read {value} from key {key}"),
-        _ => format!("got success for “{}”", told(&call.body)),
+        _ => format!("received a success response for “{}”", told(&call.body)),
     };
     // What was confirmed last before it was asked, and tells something else.
     let before = |step: &&Step<Operation>| step.answered.is_some_and(|answered| answered < call.asked.1);
@@ -133,7 +137,7 @@ fn explain(run: &Run, key: &str, steps: &[Step<Operation>], number: usize) -> Br
     let because = match last {
         Some(step) => {
             let other = &run.calls[step.call];
-            format!("although “{}” had been confirmed to {} before", told(&other.body), other.who())
+            format!("although “{}” from {} had already been acknowledged", told(&other.body), other.who())
         }
         None => "which no order of the operations explains".to_owned(),
     };

@@ -65,7 +65,12 @@ pub trait Workload: Debug + Sync {
         Vec::new()
     }
 
-    /// So often it is asked.
+    /// How long a client waits for a response, in simulated milliseconds. The same as in Maelstrom.
+    fn timeout(&self) -> crate::Ms {
+        crate::timing::REQUEST
+    }
+
+    /// So often it is asked, and longer while nodes may still converge.
     fn rounds(&self) -> usize {
         6
     }
@@ -111,13 +116,16 @@ fn formed<'a, T>(
 
 /// Somebody was not answered although nothing was in the way.
 fn unanswered(run: &Run) -> Option<Broken> {
-    let calm = |call: &&Call| call.answer.is_none() && (run.plan.faults.is_empty() || call.round > 0);
+    // After faults, nodes have until the last round to recover.
+    let last = run.calls.iter().map(|call| call.round).max().filter(|round| *round > 0);
+    let calm =
+        |call: &&Call| call.answer.is_none() && (run.plan.faults.is_empty() || Some(call.round) == last);
     // Clients of a run that was stopped in the middle still wait.
     let call = run.calls.iter().filter(|call| call.asked.0 + crate::world::PATIENCE <= run.end).find(calm)?;
     let (who, node, question) = (call.who(), call.node + 1, told(&call.body));
     Some(Broken::new(
         "no-answer",
-        format!("n{node} never answered {who}, who had asked “{question}”, and no fault was in the way"),
+        format!("n{node} did not respond to “{question}” from {who} in time, although no fault was active"),
     ))
 }
 
@@ -130,10 +138,7 @@ fn useless(run: &Run) -> Option<Broken> {
         return None;
     }
     let answer = last.answer.as_ref().map_or("nothing".to_owned(), |answer| told(&answer.body));
-    Some(Broken::new(
-        "no-success",
-        format!("not one question was answered with success; the last answer was “{answer}”"),
-    ))
+    Some(Broken::new("no-success", format!("no request succeeded; the last response was “{answer}”")))
 }
 
 /// A list that ends with "and".

@@ -79,7 +79,7 @@ impl Workload for TxnListAppend {
     }
 
     fn about(&self) -> &'static str {
-        "runs transactions on lists, as if one ran after the other"
+        "strictly serializable transactions that read and append to lists"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -105,7 +105,7 @@ impl Workload for TxnListAppend {
     }
 
     fn form(&self, question: &Value, answer: &Value) -> Result<(), Mistake> {
-        let what = "the transaction with the lists that its reads have seen";
+        let what = "the transaction with the results of its reads";
         let answered = formed(answer, "txn", what, |transaction| parts(transaction, true))?;
         let asked = parts(&question["txn"], false).unwrap_or_default();
         let same = |(asked, answered): (&Part, &Part)| match (asked, answered) {
@@ -116,7 +116,7 @@ impl Workload for TxnListAppend {
             return Ok(());
         }
         Err(Mistake::new(
-            format!("the parts of {} in their order", question["txn"]),
+            format!("the operations of {} in the same order", question["txn"]),
             shown(&answer["txn"].to_string()),
         ))
     }
@@ -160,7 +160,7 @@ fn explain(run: &Run, steps: &[Step<Vec<Part>>], call: &Call) -> Broken {
             step.operation.contains(&Part::Append(key.clone(), value.clone()))
         };
         if let Some(value) = list.iter().find(|value| !steps.iter().any(|step| appended(&step, value))) {
-            let sentence = format!("{told}, but no transaction that can have succeeded appended {value}");
+            let sentence = format!("{told}, but no transaction that may have committed appended {value}");
             return Broken::new("aborted-read", sentence);
         }
         for step in steps.iter().filter(|step| step.answered.is_some_and(|answered| answered < call.asked.1))
@@ -171,14 +171,16 @@ fn explain(run: &Run, steps: &[Step<Vec<Part>>], call: &Call) -> Broken {
             });
             if let Some(value) = lost {
                 let other = run.calls[step.call].who();
-                let sentence =
-                    format!("{told}, without {value}, whose append had been confirmed to {other} before");
+                let sentence = format!(
+                    "{told}, without {value}, although its append had already been acknowledged to {other}"
+                );
                 return Broken::new("lost-append", sentence);
             }
         }
     }
     let transaction = shown(&call.got("txn").cloned().unwrap_or_default().to_string());
-    let sentence =
-        format!("no order of the transactions explains what {who} was told by n{node}: {transaction}");
+    let sentence = format!(
+        "no serial order of the transactions explains the response of n{node} to {who}: {transaction}"
+    );
     Broken::new("not-serializable", sentence)
 }

@@ -19,7 +19,7 @@ impl Workload for UniqueIds {
     }
 
     fn about(&self) -> &'static str {
-        "gives out ids that nobody has got before, from any node"
+        "generated ids must be unique across all nodes"
     }
 
     fn faults(&self) -> &'static [Kind] {
@@ -42,7 +42,7 @@ impl Workload for UniqueIds {
                 let (one, two) = (other.who(), call.who());
                 let (id, from, to) = (shown(&id.to_string()), other.node + 1, call.node + 1);
                 let sentence =
-                    format!("the id {id} was given out twice: to {one} by n{from} and to {two} by n{to}");
+                    format!("the id {id} was generated twice: by n{from} for {one}, and by n{to} for {two}");
                 return Some(Broken::new("duplicate-id", sentence));
             }
         }
