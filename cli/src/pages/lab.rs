@@ -25,15 +25,15 @@ pub(crate) fn page(workload: &str, seed: u64, line: String, run: &Run) -> String
         lead: run.broken.as_ref().map(|broken| broken.sentence.clone()).unwrap_or_default(),
         facts: vec![
             fact("nodes", run.plan.nodes.to_string()),
-            fact("questions", run.plan.questions.len().to_string()),
+            fact("requests", run.plan.questions.len().to_string()),
             fact("faults", run.plan.faults.len().to_string()),
             fact("digest", format!("{:012x}", run.digest() >> 16)),
         ],
-        again: vec![Again { purpose: "The seed again".to_owned(), line }],
+        again: vec![Again { purpose: "Repeat the run".to_owned(), line }],
         findings: finding.into_iter().collect(),
         scene: scene(run),
         end: run.end * MILLISECOND,
-        notes: logs.map(|(name, log)| (format!("What {name} wrote to stderr"), log.clone())).collect(),
+        notes: logs.map(|(name, log)| (format!("stderr of {name}"), log.clone())).collect(),
         ..Page::default()
     };
     page.page()

@@ -13,18 +13,18 @@ use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
 use crate::render::print_line;
 
-/// Plants a historic bug and writes the exercise "find it".
+/// Creates a debugging exercise with an injected bug that a secret selects.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The same secret makes the same exercise; another one, another bug. Students get the folder and open it:
+The same secret always creates the same exercise. Give the folder to your students, who open it with:
 
   klamm lab --exercise find-it
 
-You grade what they hand in:
+Grading needs the secret:
 
   klamm lab grade submissions --exercise find-it --secret-file secret")]
 pub(super) struct Bug {
-    /// The folder that is written
+    /// The directory to write to
     #[arg(default_value = "find-it")]
     directory: PathBuf,
     #[command(flatten)]
@@ -37,15 +37,16 @@ impl Bug {
         let cannot = |why: String| {
             Failure::new(
                 Exit::Failure,
-                format!("cannot write the exercise into {}", self.directory.display()),
+                format!("cannot write the exercise to {}", self.directory.display()),
                 why,
             )
         };
         let is_taken = fs::read_dir(&self.directory).is_ok_and(|mut entries| entries.next().is_some());
         if is_taken && !self.directory.join("exercise").is_file() {
-            return Err(cannot("other files lie there".to_owned()).next("name a folder that is new or empty"));
+            return Err(cannot("the directory contains other files".to_owned())
+                .next("choose a new or empty directory"));
         }
-        say("Looking for a run that shows a bug well. This may take a minute.");
+        say("Searching for a run that exposes a bug. This may take a minute.");
         let files = plant(&secret).map_err(cannot)?;
         fs::create_dir_all(&self.directory).map_err(|error| cannot(error.to_string()))?;
         for (name, text) in &files {

@@ -4,12 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use klamm_sim::exercise::{Answers, Exercise, Files, Key, Mark, all, find};
+use klamm_sim::exercise::{Exercise, Files, Key, Mark, all, find};
 use serde_json::{Value, json};
 
-use super::secret;
+use super::answers::answers;
+use super::{quoted, secret};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
+use crate::logging::say;
 use crate::render::{counted, print_json, print_line, print_table};
 
 /// No file of an exercise is longer.
@@ -30,7 +32,7 @@ pub(super) fn list(context: &Context) -> Outcome {
         vec![exercise.name.clone(), exercise.points().to_string(), exercise.text("en").title.clone()]
     };
     print_table(context, &["exercise", "points", ""], all.iter().map(row).collect());
-    print_line("\nBegin one with: klamm lab --exercise NAME");
+    print_line("\nTo open one, run: klamm lab --exercise NAME");
     Ok(())
 }
 
@@ -39,8 +41,9 @@ pub(super) fn exercise(name: &str) -> Result<Exercise, Failure> {
     let path = Path::new(name);
     if !path.is_dir() {
         return find(name).map_err(|error| {
-            Failure::new(Exit::Usage, format!("cannot find the exercise {name:?}"), error)
-                .next("klamm lab list names those that come with klamm; a folder of your own works, too")
+            Failure::new(Exit::Usage, format!("cannot find the exercise {name:?}"), error).next(
+                "klamm lab list shows the built-in exercises; for your own, give the path of its folder",
+            )
         });
     }
     let cannot = |why: String| {
@@ -58,7 +61,7 @@ fn files(folder: &Path) -> Result<Files, String> {
         let path = entry.map_err(|error| error.to_string())?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let is_part = name == "exercise" || name.ends_with(".scenario") || name.ends_with(".md");
-        if is_part && path.is_file() {
+        if is_part && !name.starts_with('.') && path.is_file() {
             let text = text(&path)?;
             files.insert(name, text);
         }
@@ -70,21 +73,14 @@ fn text(path: &Path) -> Result<String, String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let size = fs::metadata(path).map_err(|error| format!("{name}: {error}"))?.len();
     if size > FILE_BYTES_MAX {
-        return Err(format!("{name}: it has more than {} KiB", FILE_BYTES_MAX >> 10));
+        return Err(format!("{name}: the file is larger than {} KiB", FILE_BYTES_MAX >> 10));
     }
     let bytes = fs::read(path).map_err(|error| format!("{name}: {error}"))?;
-    String::from_utf8(bytes).map_err(|_| format!("{name}: it is no text in UTF-8"))
-}
-
-/// Reads somebody's answers: a file, or a folder with `answers.txt`.
-///
-/// # Errors
-/// In a sentence, what is wrong with them.
-pub(super) fn answers(path: &Path, exercise: &Exercise) -> Result<Answers, String> {
-    let file = if path.is_dir() { path.join("answers.txt") } else { path.to_owned() };
-    let answers = Answers::parse(&text(&file)?)?;
-    answers.fit(exercise)?;
-    Ok(answers)
+    // A legacy encoding would be misread silently, and translations are not in Latin-1.
+    if str::from_utf8(&bytes).is_err() && !matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+        return Err(format!("{name}: unknown text encoding; save the file as UTF-8"));
+    }
+    Ok(crate::text::decode(&bytes))
 }
 
 /// An exercise, and what is right in it.
@@ -94,8 +90,9 @@ pub(super) fn answers(path: &Path, exercise: &Exercise) -> Result<Answers, Strin
 pub(super) fn solved(name: &str, secret_file: Option<&PathBuf>) -> Result<(Exercise, Key), Failure> {
     let exercise = exercise(name)?;
     allow(&exercise, secret_file)?;
-    let key =
-        exercise.key().map_err(|error| Failure::new(Exit::Usage, format!("cannot play {name}"), error))?;
+    let key = exercise
+        .key()
+        .map_err(|error| Failure::new(Exit::Usage, format!("cannot run the exercise {name}"), error))?;
     Ok((exercise, key))
 }
 
@@ -107,33 +104,33 @@ fn allow(exercise: &Exercise, secret_file: Option<&PathBuf>) -> Outcome {
     if !exercise.is_planted() {
         return Ok(());
     }
-    let cannot = |why| Failure::new(Exit::Usage, "cannot judge answers about a planted bug", why);
+    let cannot = |why| Failure::new(Exit::Usage, "cannot grade an exercise with an injected bug", why);
     let file = secret_file.ok_or_else(|| {
-        cannot("only its secret tells what is right")
-            .next("hand in the file; who has made the exercise adds --secret-file")
+        cannot("the correct answers are protected by a secret")
+            .next("students: submit the answer file; teachers: add --secret-file")
     })?;
     match exercise.is_planted_by(&secret::read(file)?) {
         true => Ok(()),
-        false => Err(cannot("another secret has planted it")),
+        false => Err(cannot("the exercise was created with a different secret")),
     }
 }
 
 /// Points for answers to an exercise.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-An answer file has a line \"ID = ANSWER\" for each question; the page of an exercise writes it. Without
-a file it is checked whether an exercise of your own can be read and played, and what is right.
+An answer file has one line \"ID = ANSWER\" for each question; the exercise's page saves such a file.
+Without an answer file, the command validates your own exercise and prints its correct answers.
 
 Exit codes:
-  0  all points
+  0  all answers are correct
   2  the exercise or the file cannot be read
-  3  something is wrong or missing")]
+  3  an answer is wrong, malformed or missing")]
 pub(super) struct Check {
-    /// The name of an exercise, or a folder with one of your own
+    /// The name of a built-in exercise, or the folder of your own
     exercise: String,
-    /// The file with the answers
+    /// The answer file, or a folder that contains it
     answers: Option<PathBuf>,
-    /// The secret that has planted a bug; only who has it is told what is right
+    /// The secret of an exercise that klamm lab bug created
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
 }
@@ -144,7 +141,7 @@ impl Check {
         let Some(path) = &self.answers else {
             let is_own = Path::new(&self.exercise).is_dir();
             let rows = exercise.items.iter().enumerate().map(|(place, item)| {
-                let right = exercise.right(&key, place).unwrap_or_else(|| "done by hand".to_owned());
+                let right = exercise.right(&key, place).unwrap_or_else(|| "(task)".to_owned());
                 vec![item.id.clone(), item.points.to_string(), if is_own { right } else { String::new() }]
             });
             print_table(context, &["", "points", if is_own { "right" } else { "" }], rows.collect());
@@ -153,7 +150,8 @@ impl Check {
         let answers = answers(path, &exercise).map_err(|error| {
             Failure::new(Exit::Usage, format!("cannot read the answers in {}", path.display()), error)
         })?;
-        let marks = exercise.judge(&key, &answers);
+        answers.warnings.iter().for_each(|warning| say(&format!("warning: {warning}")));
+        let marks = answers.marks(&exercise, &key);
         let (points, of) = (marks.iter().map(|mark| mark.points).sum::<u32>(), exercise.points());
         if context.is_json() {
             let mark = |mark: &Mark| json!({ "id": mark.id, "points": mark.points, "of": mark.points_max, "reason": mark.reason });
@@ -162,21 +160,20 @@ impl Check {
         } else {
             let rows = marks.iter().map(|mark| {
                 let points = format!("{} of {}", mark.points, mark.points_max);
-                vec![mark.id.clone(), points, mark.reason.clone().unwrap_or_else(|| "right".to_owned())]
+                vec![mark.id.clone(), points, mark.reason.clone().unwrap_or_else(|| "Correct.".to_owned())]
             });
             print_table(context, &["", "points", ""], rows.collect());
         }
-        match marks.iter().find_map(|mark| Some((&mark.id, mark.reason.as_ref()?))) {
-            None => {
-                if !context.is_json() {
-                    print_line(&format!("\nAll {} are yours.", counted(u64::from(of), "point")));
-                }
-                Ok(())
-            }
-            Some((id, reason)) => {
-                Err(Failure::new(Exit::Violation, format!("{points} of {of} points; {id}"), reason)
-                    .next(format!("klamm lab --exercise {} shows the world", self.exercise)))
-            }
+        let wrong: Vec<&str> =
+            marks.iter().filter(|mark| mark.reason.is_some()).map(|mark| mark.id.as_str()).collect();
+        if !wrong.is_empty() {
+            let why = format!("wrong or missing answers: {}", wrong.join(", "));
+            return Err(Failure::new(Exit::Violation, format!("{points} of {of} points"), why)
+                .next(format!("to see the run: klamm lab --exercise {}", quoted(&self.exercise))));
         }
+        if !context.is_json() {
+            print_line(&format!("\nAll answers are correct: {}.", counted(u64::from(of), "point")));
+        }
+        Ok(())
     }
 }

@@ -11,7 +11,8 @@ use klamm_labs::grade::{Grade as Graded, Mark, Rubric, Submission, grade, submis
 use klamm_sim::exercise::{Answers, Exercise, Key, Mark as AnswerMark};
 use serde_json::Value;
 
-use super::exercise::{answers, solved};
+use super::answers::answers;
+use super::exercise::solved;
 use super::{end_with_us, mark, processors, secret};
 use crate::commands::sim::{make_report_directory, save};
 use crate::context::Context;
@@ -20,38 +21,38 @@ use crate::logging::say;
 use crate::render::{print_json, print_table, progress_bar};
 
 const GRADE_HELP: &str = "\
-Each folder or file in the directory is a submission. The rubric says what is worth how many points:
+Each folder or file in the directory is a submission. For programs, a rubric assigns the points:
 
   {\"run\": [\"python3\", \"main.py\"],
    \"items\": [{\"name\": \"one node\", \"workload\": \"kafka\", \"points\": 4, \"nodes\": 1},
              {\"name\": \"all faults\", \"workload\": \"kafka\", \"points\": 6, \"seeds\": 100}]}
 
-The seeds follow from the secret, so they are the same for everybody and on every machine.
+The seeds are derived from the secret, so they are the same for every student and on every machine.
 
   klamm lab grade submissions --rubric week3.json --secret-file secret
-  klamm lab grade submissions --exercise 04-acks         answers to an exercise need neither";
+  klamm lab grade submissions --exercise 04-acks         answer files need no rubric or secret";
 
 #[derive(Debug, Args)]
 #[command(after_help = GRADE_HELP)]
 pub(super) struct Grade {
-    /// The submissions
+    /// The directory with the submissions
     directory: PathBuf,
-    /// Grades answers to an exercise: its name, or a folder of your own. A submission is a file, or a folder with answers.txt
+    /// Grades answers to this exercise. A submission is an answer file, or a folder that contains one
     #[arg(long, value_name = "NAME|FOLDER", conflicts_with = "rubric")]
     exercise: Option<String>,
-    /// What is worth how many points; rubric.json in the directory if not given
+    /// The rubric [default: rubric.json in the directory]
     #[arg(long, value_name = "FILE")]
     rubric: Option<PathBuf>,
-    /// A file with a secret from which the seeds follow
+    /// A file with the secret from which the seeds are derived
     #[arg(long, value_name = "FILE", required_unless_present = "exercise")]
     secret_file: Option<PathBuf>,
-    /// The directory is a single submission, as Gradescope and GitHub Classroom have it
+    /// Treats the directory as one submission, as in Gradescope and GitHub Classroom
     #[arg(long)]
     single: bool,
-    /// Where grades, results and traces go
+    /// The directory for grades, results and traces
     #[arg(long, value_name = "DIRECTORY", default_value = "klamm-grades")]
     report: PathBuf,
-    /// Runs at the same time; as many as there are processors if not given
+    /// Number of parallel runs [default: the number of CPUs]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: Option<u8>,
 }
@@ -69,9 +70,9 @@ impl Grade {
             return self.tell(&self.grade_answers(&exercise, &key, &found, context), context);
         }
         let path = self.rubric.clone().unwrap_or_else(|| self.directory.join("rubric.json"));
-        let text = fs::read_to_string(&path).map_err(|error| {
+        let text = crate::text::read_to_string(&path).map_err(|error| {
             unreadable(&path, error)
-                .next("write a rubric, as klamm lab grade --help shows, and name it with --rubric")
+                .next("write a rubric, as klamm lab grade --help shows, and pass it with --rubric")
         })?;
         let rubric = Rubric::parse(&text).map_err(|error| unreadable(&path, error))?;
         let secret = secret::read(&self.secret_file.clone().unwrap_or_default())?;
@@ -90,11 +91,24 @@ impl Grade {
                 vec![Submission { name, path: whole }]
             }
             false => {
-                submissions(&self.directory, rubric).map_err(|error| unreadable(&self.directory, error))?
+                let mut found = submissions(&self.directory, rubric)
+                    .map_err(|error| unreadable(&self.directory, error))?;
+                // The teacher's own files may be in the same directory.
+                let own = [
+                    Some(self.report.as_path()),
+                    self.secret_file.as_deref(),
+                    self.exercise.as_ref().map(Path::new),
+                ];
+                let own: Vec<PathBuf> =
+                    own.into_iter().flatten().filter_map(|path| path.canonicalize().ok()).collect();
+                found.retain(|submission| {
+                    !submission.path.canonicalize().is_ok_and(|path| own.contains(&path))
+                });
+                found
             }
         };
         if found.is_empty() {
-            let why = "there is no folder and no file in it";
+            let why = "the directory contains no submissions";
             return Err(Failure::new(
                 Exit::Usage,
                 format!("nothing to grade in {}", self.directory.display()),
@@ -118,7 +132,7 @@ impl Grade {
         let work = || {
             let mut graded = Vec::new();
             while let Some(submission) = found.get(next.fetch_add(1, Ordering::Relaxed)) {
-                graded.push(graded_answers(exercise, key, submission));
+                graded.push(graded_answers(exercise, key, submission, found));
                 bar.inc(1);
             }
             graded
@@ -191,7 +205,7 @@ impl Grade {
 }
 
 /// Points for somebody's answers; a file that cannot be read has none.
-fn graded_answers(exercise: &Exercise, key: &Key, submission: &Submission) -> Graded {
+fn graded_answers(exercise: &Exercise, key: &Key, submission: &Submission, all: &[Submission]) -> Graded {
     let began = Instant::now();
     let mark = |mark: AnswerMark| Mark {
         item: mark.id,
@@ -202,14 +216,27 @@ fn graded_answers(exercise: &Exercise, key: &Key, submission: &Submission) -> Gr
         trace: None,
     };
     let marks = match answers(&submission.path, exercise) {
-        Ok(answers) => exercise.judge(key, &answers),
+        Ok(answers) => {
+            let name = klamm_labs::message::shown(&submission.name);
+            answers.warnings.iter().for_each(|warning| say(&format!("warning: {name}: {warning}")));
+            answers.marks(exercise, key)
+        }
         Err(reason) => {
             let none = exercise.judge(key, &Answers::default()).into_iter();
             none.map(|mark| AnswerMark { reason: Some(reason.clone()), ..mark }).collect()
         }
     };
-    let name = submission.name.strip_suffix(".txt").unwrap_or(&submission.name).to_owned();
+    // `ann.txt` beside a folder `ann` keeps its extension, so that each has its own report.
+    let is_unique = all.iter().filter(|other| student(&other.name) == student(&submission.name)).count() == 1;
+    let name = if is_unique { student(&submission.name) } else { &submission.name }.to_owned();
     Graded { name, marks: marks.into_iter().map(mark).collect(), took: began.elapsed() }
+}
+
+/// The name of a submission without the extension `.txt`, in any case.
+fn student(name: &str) -> &str {
+    name.rsplit_once('.')
+        .filter(|(_, extension)| extension.eq_ignore_ascii_case("txt"))
+        .map_or(name, |(stem, _)| stem)
 }
 
 fn print(grades: &[Graded], context: &Context) {

@@ -1,6 +1,8 @@
 //! `klamm lab`: worlds and exercises in a browser; students' programs under simulated time and faults, and their grades.
 
+mod answers;
 mod bug;
+mod create;
 mod exercise;
 mod export;
 mod grade;
@@ -30,17 +32,21 @@ pub struct Lab {
 
 #[derive(Debug, Subcommand)]
 enum LabCommand {
-    /// Lists the exercises
+    /// Lists the built-in exercises
     List,
-    /// Gives points for answers to an exercise, or checks one of your own
+    /// Grades one answer file, or validates your own exercise
     Check(exercise::Check),
-    /// Plants a historic bug and writes the exercise "find it"
+    /// Creates a complete exercise that you can edit
+    New(create::New),
+    /// Creates a debugging exercise with an injected bug that a secret selects
     Bug(bug::Bug),
-    /// Tests a program of yours, in any language, under simulated time and faults
+    /// Writes a starter program for a workload of klamm lab test
+    Starter(create::Starter),
+    /// Tests your own node, in any language, with simulated time and network faults
     Test(test::Test),
-    /// Grades many submissions with seeds that nobody knows
+    /// Grades the answer files or programs of a class
     Grade(grade::Grade),
-    /// Writes the page into a folder of static files, for any web server
+    /// Exports the lab as a static website
     Export(export::Export),
 }
 
@@ -54,6 +60,8 @@ impl Lab {
             None => self.page.run(context),
             Some(LabCommand::List) => exercise::list(context),
             Some(LabCommand::Check(check)) => check.run(context),
+            Some(LabCommand::New(new)) => new.run(context),
+            Some(LabCommand::Starter(starter)) => starter.run(context),
             Some(LabCommand::Bug(bug)) => bug.run(context),
             Some(LabCommand::Test(test)) => test.run(context),
             Some(LabCommand::Grade(grade)) => grade.run(context),
@@ -88,9 +96,18 @@ fn processors(jobs: Option<usize>) -> usize {
     jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, Into::into))
 }
 
+/// A word as one argument of a shell command.
+fn quoted(word: &str) -> String {
+    let is_plain = |symbol: char| symbol.is_ascii_alphanumeric() || "-_./=:,+@%".contains(symbol);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', "'\\''")),
+    }
+}
+
 fn fault(name: &str) -> Result<Kind, String> {
     Kind::from_name(name).ok_or_else(|| {
         let known: Vec<&str> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-        format!("there is no such fault; there are {}", known.join(", "))
+        format!("unknown fault; expected one of: {}", known.join(", "))
     })
 }

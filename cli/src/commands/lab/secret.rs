@@ -10,10 +10,10 @@ use crate::exit::{Exit, Failure};
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(super) struct Secret {
-    /// The year's secret. Others on this machine may see it; a file is better
+    /// The secret. Other users of this machine can see command lines, so prefer --secret-file
     #[arg(long = "secret", value_name = "TEXT")]
     text: Option<String>,
-    /// A file with the secret
+    /// A file that contains the secret
     #[arg(long = "secret-file", value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -43,7 +43,7 @@ pub(super) fn read(file: &PathBuf) -> Result<String, Failure> {
 fn checked(secret: String, name: &str) -> Result<String, Failure> {
     if secret.is_empty() {
         let failure = Failure::new(Exit::Usage, format!("cannot read {name}"), "it is empty");
-        return Err(failure.next("write a long random text into a file"));
+        return Err(failure.next("create one with: head -c 30 /dev/urandom | base64 > secret"));
     }
     Ok(secret)
 }

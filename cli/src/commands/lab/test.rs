@@ -19,7 +19,7 @@ use klamm_labs::workloads::{self, Workload};
 use serde_json::json;
 
 use super::exercise::exercise;
-use super::{end_with_us, fault, mark, processors};
+use super::{end_with_us, fault, mark, processors, quoted};
 use crate::commands::sim::{make_report_directory, save, say_page};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -29,40 +29,40 @@ use crate::render::{counted, print_json, print_line, print_text, progress_bar};
 #[derive(Debug, Args)]
 #[command(after_help = about())]
 pub(super) struct Test {
-    /// What the program has to do, or an exercise that says it
-    #[arg(value_parser = workload)]
+    /// The workload, or an exercise that names one
+    #[arg(value_parser = workload, value_name = "WORKLOAD")]
     name: &'static dyn Workload,
     /// The program and its arguments; it reads and writes one JSON message per line
     #[arg(required = true, last = true, value_name = "PROGRAM")]
     program: Vec<OsString>,
-    /// How many seeds
+    /// Number of seeds to run
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Runs only this seed and shows all of it
+    /// Runs only this seed, and shows the run without shrinking it
     #[arg(long, conflicts_with_all = ["seeds", "first_seed"])]
     seed: Option<u64>,
-    /// Nodes in every run; 1 to 3 if not given, as the seed says
+    /// Number of nodes [default: 1 to 3, chosen by the seed]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: Option<u8>,
-    /// Leaves a fault out; may be given several times
+    /// Disables a fault: partition, loss, delay or duplicate. Can be repeated
     #[arg(long, value_name = "FAULT", value_parser = fault)]
     without: Vec<Kind>,
-    /// Seeds that run at the same time; as many as there are processors if not given
+    /// Number of parallel runs [default: the number of CPUs]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: Option<u8>,
-    /// Stops after so many failures
+    /// Stops after this many failed seeds
     #[arg(long, value_name = "COUNT", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
     failures: u16,
-    /// Seconds of computing time for one message
+    /// CPU time limit for one message
     #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=3600))]
     time_limit: u64,
-    /// MiB of memory for one program
+    /// Memory limit for one node
     #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..=1 << 20))]
     memory_limit: u64,
-    /// Writes a page that shows the shortest failing run into this directory
+    /// Writes an HTML report of the shortest failing run to this directory
     #[arg(long, value_name = "DIRECTORY")]
     report: Option<PathBuf>,
 }
@@ -75,18 +75,19 @@ fn workload(name: &str) -> Result<&'static dyn Workload, String> {
     }
     workloads::find(name).ok_or_else(|| {
         let known: Vec<&str> = workloads::ALL.iter().map(|workload| workload.name()).collect();
-        format!("there is no such workload; there are {}", known.join(", "))
+        format!("unknown workload; expected one of: {}", known.join(", "))
     })
 }
 
 fn about() -> String {
-    let mut text = String::from("What a program can be asked:\n");
+    let mut text = String::from("Workloads:\n");
     for workload in workloads::ALL {
         text.push_str(&format!("  {:<16} {}\n", workload.name(), workload.about()));
     }
     text.push_str(
-        "\nThe messages are those of Maelstrom's workloads. A program may ask the nodes lin-kv, seq-kv,\n\
-         lww-kv and lin-tso, and clock, which wakes it in simulated time: docs/teach/labs.md.",
+        "\nMessages and timeouts follow Maelstrom. A node can use the services lin-kv, seq-kv, lww-kv and\n\
+         lin-tso, and the service clock for timers in simulated time. See docs/teach/labs.md.\n\
+         To get a program to start from, run klamm lab starter.",
     );
     text
 }
@@ -162,7 +163,7 @@ impl Test {
         match found.and_then(|found| Some((found.seed, found.shrunk.run.broken?))) {
             None => Ok(()),
             Some((seed, broken)) => {
-                let what = format!("seed {seed} breaks a promise ({})", broken.promise);
+                let what = format!("seed {seed} violates a guarantee ({})", broken.promise);
                 Err(Failure::new(Exit::Violation, what, broken.sentence))
             }
         }
@@ -174,7 +175,7 @@ impl Test {
             io::ErrorKind::PermissionDenied => {
                 "make the file executable (chmod +x), or name its interpreter first"
             }
-            _ => "name a program behind --, as in: -- python3 node.py",
+            _ => "give the program after --, as in: -- python3 node.py",
         };
         Failure::new(Exit::Usage, format!("cannot start {program}"), error).next(next)
     }
@@ -201,10 +202,10 @@ impl Test {
         let (first, second) = (again()?, again()?);
         let Some(difference) = first.difference(&second) else { return Ok(None) };
         let why = match first.has_timers || second.has_timers {
-            true => "It waits for times of its own; the node clock wakes it in simulated time.",
-            false => "Look for random numbers, the time, threads, and the order of maps.",
+            true => "The program uses real timers. Use the clock service for timers in simulated time.",
+            false => "Check for random numbers, clock reads, threads and map iteration order.",
         };
-        Ok(Some(format!("seed {seed}, asked twice, was answered in two ways: {difference}. {why}")))
+        Ok(Some(format!("two runs of seed {seed} differ: {difference}. {why}")))
     }
 
     /// The line that runs a seed again.
@@ -218,12 +219,7 @@ impl Test {
         }
         line.push_str(" --");
         for word in &self.program {
-            let word = word.to_string_lossy();
-            let is_plain = |symbol: char| symbol.is_ascii_alphanumeric() || "-_./=:,+@%".contains(symbol);
-            match !word.is_empty() && word.chars().all(is_plain) {
-                true => line.push_str(&format!(" {word}")),
-                false => line.push_str(&format!(" '{}'", word.replace('\'', "'\\''"))),
-            }
+            line.push_str(&format!(" {}", quoted(&word.to_string_lossy())));
         }
         line
     }
@@ -238,7 +234,7 @@ impl Test {
         let failures = verdicts.iter().filter(|verdict| verdict.broken.is_some()).count();
         let held = verdicts.len() - failures;
         print_line(&format!(
-            "{}: {}, {held} hold, {failures} fail",
+            "{}: {}, {held} passed, {failures} failed",
             self.name.name(),
             counted(verdicts.len() as u64, "seed")
         ));
@@ -247,7 +243,7 @@ impl Test {
             self.print_run(*seed, shrunk, context);
         }
         if let Some(difference) = difference {
-            print_line(&format!("\nNot repeatable: {difference}"));
+            print_line(&format!("\nNot deterministic: {difference}"));
         }
     }
 
@@ -256,25 +252,25 @@ impl Test {
         let size = format!(
             "{}, {}",
             counted(plan.nodes as u64, "node"),
-            counted(plan.questions.len() as u64, "question")
+            counted(plan.questions.len() as u64, "request")
         );
         match runs {
             0 => print_line(&format!("\nSeed {seed}: {size}.")),
-            _ => print_line(&format!("\nThe shortest run that fails like seed {seed}: {size}.")),
+            _ => print_line(&format!("\nShortest failing run, from seed {seed}: {size}.")),
         }
         print_text(&drawn(run, context.color_stdout));
         for (name, log) in run.logs.iter().filter(|(_, log)| !log.trim().is_empty()) {
             const LINES: usize = 12;
             let lines: Vec<&str> = log.lines().collect();
             print_line(&format!(
-                "\nWhat {name} wrote to stderr{}:",
-                if lines.len() > LINES { ", its end" } else { "" }
+                "\nstderr of {name}{}:",
+                if lines.len() > LINES { " (last lines)" } else { "" }
             ));
             lines[lines.len().saturating_sub(LINES)..]
                 .iter()
                 .for_each(|line| print_line(&format!("  {}", shown(line))));
         }
-        print_line(&format!("\nAgain: {}", self.line(seed)));
+        print_line(&format!("\nTo repeat the run: {}", self.line(seed)));
     }
 
     fn print_json(&self, verdicts: &[Verdict], found: Option<&Found>, difference: Option<&str>) {
