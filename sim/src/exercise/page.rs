@@ -81,6 +81,7 @@ impl Desk {
             // The page selects radio buttons by their current values.
             let current = |(id, answer): (String, String)| {
                 let item = exercise.items.iter().find(|item| item.id == id);
+                let item = item.filter(|item| matches!(exercise.form(item), Some(Form::One(..))));
                 let answer = item.and_then(|item| exercise.canonical(item, &answer)).unwrap_or(answer);
                 (id, answer.into())
             };
