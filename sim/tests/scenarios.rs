@@ -61,54 +61,54 @@ fn errors_name_the_place_and_suggest() {
     let head = "title x\nteaches y\nmachines n0 n1\ntopic t on n0 n1\nproducer p to t-0\nexpect holds\n";
     let error = |text: &str| parse("x", "", &format!("{head}{text}")).unwrap_err().to_string();
     let cases = [
-        ("script\n  p sendz a\n", "8:5: \"sendz\" is no thing a producer does; did you mean \"sends\"?"),
-        ("script\n  kil n0\n", "8:3: \"kil\" is no client, and no step either; did you mean \"kill\"?"),
-        ("script\n  kill n7\n", "8:8: \"n7\" is no machine; did you mean \"n0\"?"),
-        ("script\n  wait 5\n", "8:8: \"5\" is no duration; write it like 200us, 50ms or 3s"),
+        ("script\n  p sendz a\n", "8:5: unknown producer action \"sendz\"; did you mean \"sends\"?"),
+        ("script\n  kil n0\n", "8:3: unknown client or step \"kil\"; did you mean \"kill\"?"),
+        ("script\n  kill n7\n", "8:8: unknown node \"n7\"; did you mean \"n0\"?"),
+        ("script\n  wait 5\n", "8:8: invalid duration \"5\"; use a form such as 200us, 50ms or 3s"),
         (
             "script\n  p sends a and hears NOT_ENOUGH_REPLICA\n",
-            "8:23: \"NOT_ENOUGH_REPLICA\" is no error code; did you mean \"NOT_ENOUGH_REPLICAS\"?",
+            "8:23: unknown error code \"NOT_ENOUGH_REPLICA\"; did you mean \"NOT_ENOUGH_REPLICAS\"?",
         ),
         (
             "script\n  when n0 leads t-0\n    wait 1s\n",
-            "9:5: what happens at once cannot wait; begin with \"meanwhile\"",
+            "9:5: a step in a \"when\" block cannot wait; start a client step with \"meanwhile\"",
         ),
-        ("script\n  when n0 leads t-0\n", "8:20: what happens then stands below, indented"),
-        ("script\n  cut n0 n1\n", "8:12: the line ends, and \"from\" is missing"),
+        ("script\n  when n0 leads t-0\n", "8:20: expected indented steps below \"when\""),
+        ("script\n  cut n0 n1\n", "8:12: expected \"from\" at the end of the line"),
         (
             "with ack-before-fsink expect ACK\nscript\n",
-            "7:6: \"ack-before-fsink\" is no flaw; did you mean \"ack-before-fsync\"?",
+            "7:6: unknown injected bug \"ack-before-fsink\"; did you mean \"ack-before-fsync\"?",
         ),
         (
             "set replica.lag.time.max = 5\nscript\n",
-            "7:5: \"replica.lag.time.max\" is no key of the configuration; did you mean \"replica.lag.time.max.ms\"?",
+            "7:5: unknown configuration key \"replica.lag.time.max\"; did you mean \"replica.lag.time.max.ms\"?",
         ),
         (
             "topic u on n0 with min.insync.replica=1\nscript\n",
-            "7:20: \"min.insync.replica\" is no setting of a topic; did you mean \"min.insync.replicas\"?",
+            "7:20: unknown topic setting \"min.insync.replica\"; did you mean \"min.insync.replicas\"?",
         ),
         (
             "script\n  fail reads of n0\n",
-            "8:8: \"reads\" is no step of a disk that fails; there are writes, syncs",
+            "8:8: unknown disk operation \"reads\"; expected one of: writes, syncs",
         ),
         (
             "member m of g with protocol=shared\nscript\n",
-            "7:20: protocol is \"shared\"; expected classic or consumer or streams or share",
+            "7:20: invalid value \"shared\" for protocol; expected classic or consumer or streams or share",
         ),
         (
             "member m of g with protocol=share\nscript\n  m taks a from t-0\n",
-            "9:5: \"taks\" is no thing a member of a share group does; did you mean \"takes\"?",
+            "9:5: unknown share group member action \"taks\"; did you mean \"takes\"?",
         ),
         (
             "consumer c of t-0 with user=alice\nscript\n  allow alise to read t\n",
-            "9:9: \"alise\" is no user; did you mean \"alice\"?",
+            "9:9: unknown user \"alise\"; did you mean \"alice\"?",
         ),
         (
             "consumer c of t-0 with user=alice\nscript\n  allow alice to reed t\n",
-            "9:18: \"reed\" is no operation; did you mean \"read\"?",
+            "9:18: unknown operation \"reed\"; did you mean \"read\"?",
         ),
-        ("script\n  add voter leader(quorum)\n", "8:13: name machines here: n0, n1 ..."),
-        ("", "6:1: there is no line \"script\": what happens is told behind it"),
+        ("script\n  add voter leader(quorum)\n", "8:13: expected a node name such as n0"),
+        ("", "6:1: missing \"script\" line"),
     ];
     for (text, expected) in cases {
         let told = error(text);
