@@ -56,6 +56,15 @@ fn an_error_keeps_its_step_when_the_client_continues() {
 }
 
 #[test]
+fn a_retry_names_its_records() {
+    let (_, answer) = begin("scenario=idempotence");
+    let captions = texts(&answer["worlds"][0]["steps"]);
+    for caption in ["p sends a to n0 again", "p receives the acknowledgement for a"] {
+        assert!(captions.contains(&caption), "{captions:#?}");
+    }
+}
+
+#[test]
 fn verdicts_name_the_lost_records_and_the_setting() {
     for (plot, kind, lost, detail) in [
         ("scenario=acks-all", "safe", json!([]), ""),

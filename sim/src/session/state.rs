@@ -18,7 +18,7 @@ use crate::world::World;
 /// So many of a log's newest batches are shown.
 pub(super) const BATCHES_MAX: usize = 24;
 /// So many records are named in a batch.
-const NAMED_MAX: usize = 6;
+const NAMED_MAX: usize = 12;
 
 /// A world that stands still.
 #[derive(Clone, Debug, PartialEq, Eq)]

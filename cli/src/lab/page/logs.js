@@ -8,7 +8,9 @@ import { el } from "./parts.js";
 /** The number of epoch colours in the style sheet. */
 const EPOCHS = 6;
 /** The most records in the row of one log, and in its row of removed records. */
-const [CELLS_MAX, REMOVED_MAX] = [12, 6];
+const [CELLS_MAX, REMOVED_MAX] = [14, 6];
+/** The most names in the cell of one batch. */
+const JOINED_MAX = 6;
 /** The most lost records that a summary names. */
 const LOST_MAX = 8;
 
@@ -47,7 +49,9 @@ export function replicaOn(partition, node) {
  */
 function cellsOf([base, end, epoch, names]) {
   if (names.length === end - base) return names.map((name, index) => ({ name, base: base + index, end: base + index + 1, epoch }));
-  return [{ name: end - base > 1 ? `${names[0] ?? ""} ×${end - base}`.trim() : "·", base, end, epoch }];
+  // Compaction leaves gaps in a batch, and of a large batch only the first names are known.
+  const name = names.length > 0 && names.length <= JOINED_MAX ? names.join(" ") : end - base > 1 ? `${names[0] ?? ""} ×${end - base}`.trim() : "·";
+  return [{ name, base, end, epoch }];
 }
 
 /**

@@ -17,6 +17,8 @@ struct Seen {
     task: String,
     /// The records of its current operation, if that is a send.
     sending: String,
+    /// The records of its last Produce request.
+    last_request: String,
     sent: Vec<RecordId>,
     /// How many records it has read, and how many of them before its current operation.
     read: (usize, usize),
@@ -142,8 +144,19 @@ impl Story {
             let (what, from, to) =
                 (listed(&names), host_name(world, message.from), host_name(world, message.to));
             match (message.from, message.to) {
-                (Host::Client(_), _) => {
-                    self.add(Kind::Client, &format!("send {what}"), format!("{from} sends {what} to {to}"));
+                (Host::Client(client), _) => {
+                    let (key, mut again) = (format!("send {what}"), "");
+                    if let Some(seen) = self.clients.seen.get_mut(&client) {
+                        if core::mem::replace(&mut seen.last_request, what.clone()) == what {
+                            again = " again";
+                        }
+                        // A retry names its records only here.
+                        if seen.sending.is_empty() && !seen.task.is_empty() {
+                            seen.sending.clone_from(&what);
+                            self.steps.pop_if(|last| last.key == format!("task {client}"));
+                        }
+                    }
+                    self.add(Kind::Client, &key, format!("{from} sends {what} to {to}{again}"));
                 }
                 (_, Host::Node(_)) => {
                     self.add_about(Kind::Cluster, &format!("fetch {what}"), to, |nodes, s| {

@@ -115,7 +115,7 @@ impl Story {
             let is_truncated = lines.iter().any(is_truncation) || log.lost.is_none();
             let names: Vec<String> = removed.iter().flat_map(|entry| tape.script_names(entry.crc)).collect();
             let what = match names.is_empty() {
-                true => format!("the records from offset {}", first.base),
+                true => format!("offsets {} and above", first.base),
                 false => listed(&names),
             };
             let key = format!("remove {is_truncated} {partition} {what}");
