@@ -17,7 +17,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     (
         "",
         &[
-            "klamm serve                              a broker on 127.0.0.1:9092",
+            "klamm serve                              start a broker on 127.0.0.1:9092",
             "echo hello | klamm produce greetings     write a record",
             "klamm consume greetings --from-beginning read it",
         ],
@@ -26,8 +26,8 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         "serve",
         &[
             "klamm serve                              data in ./klamm-data",
-            "klamm serve --nodes 3                    a cluster to play with",
-            "klamm serve --config server.properties   the node that a file describes",
+            "klamm serve --nodes 3                    a local cluster for development",
+            "klamm serve --config server.properties   a node configured by a file",
         ],
     ),
     ("topic", &["klamm topic create orders --partitions 6", "klamm topic describe orders"]),
@@ -56,8 +56,8 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     (
         "consume",
         &[
-            "klamm consume greetings --from-beginning       what is there, and what comes",
-            "klamm consume orders --group billing           go on where the group stopped",
+            "klamm consume greetings --from-beginning       existing and new records",
+            "klamm consume orders --group billing           resume at the committed offsets",
             "klamm consume orders --offset -10 --exit-at-end -f full",
         ],
     ),
@@ -84,7 +84,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     (
         "user add",
         &[
-            "klamm user add alice                     asks for the password",
+            "klamm user add alice                     prompts for the password",
             "klamm user add alice --password-file secret.txt",
         ],
     ),
@@ -152,8 +152,8 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         "quota set",
         &[
             "klamm quota set --user alice producer_byte_rate=1048576 consumer_byte_rate=2097152",
-            "klamm quota set --each-user --client-id billing producer_byte_rate=65536",
-            "klamm quota set --each-ip connection_creation_rate=10",
+            "klamm quota set --default-user --client-id billing producer_byte_rate=65536",
+            "klamm quota set --default-ip connection_creation_rate=10",
         ],
     ),
     ("quota unset", &["klamm quota unset --user alice producer_byte_rate"]),
@@ -209,8 +209,8 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         "sim",
         &[
             "klamm sim                                        a small campaign",
-            "klamm sim campaign --seeds 100 --flaw ack-before-fsync    a historic bug must be found",
-            "klamm sim run --seed 4711 --report out           a page that shows one run",
+            "klamm sim campaign --seeds 100 --flaw ack-before-fsync    detect an injected bug",
+            "klamm sim run --seed 4711 --report out           an HTML report of one run",
         ],
     ),
     (
@@ -218,7 +218,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         &[
             "klamm sim run --seed 4711",
             "klamm sim run --seed 4711 --trace",
-            "klamm sim run --seed 4711 --at 5s        the world after five simulated seconds",
+            "klamm sim run --seed 4711 --at 5s        the cluster state after five simulated seconds",
         ],
     ),
     ("sim campaign", &["klamm sim campaign --seeds 2000", "klamm sim campaign --flaw ack-before-fsync"]),
@@ -241,7 +241,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         "lab",
         &[
             "klamm lab --play acks-one                 a lesson in the browser",
-            "klamm lab test echo -- python3 node.py    your program under 200 seeds",
+            "klamm lab test echo -- python3 node.py    test your program with 200 seeds",
         ],
     ),
     (
@@ -268,7 +268,7 @@ pub fn shorten(command: Command) -> Command {
     let all = command.get_subcommands().map(|it| it.get_name().to_owned());
     let mut kafkas: Vec<String> = all.filter(|name| name.starts_with("kafka-")).collect();
     kafkas.sort();
-    let mut lines = vec![String::from("Kafka's tools, with their own flags:")];
+    let mut lines = vec![String::from("Kafka's tools, with Kafka's flags:")];
     for name in &kafkas {
         if lines.last().is_some_and(|line| line.len() + name.len() > 98) {
             lines.push(String::from(" "));
@@ -277,7 +277,7 @@ pub fn shorten(command: Command) -> Command {
         line.push(' ');
         line.push_str(name);
     }
-    lines.push("For installation: completion (a script for a shell), manual (manual pages)".to_owned());
+    lines.push("For installation: completion (shell completion), manual (man pages)".to_owned());
     kafkas.extend(["completion", "manual"].map(String::from));
     let rest = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let command = command.after_help(format!("{}\n\n{rest}", lines.join("\n")));

@@ -48,7 +48,7 @@ const VERSION: &str = if cfg!(feature = "laboratory") {
 #[cfg(feature = "laboratory")]
 const COMMIT: &str = env!("KLAMM_BUILD_COMMIT");
 
-/// A Kafka-compatible broker that is one pure state machine, with its tools.
+/// A Kafka-compatible broker with client tools and a deterministic simulator.
 #[derive(Debug, Parser)]
 #[command(name = "klamm", version = VERSION, arg_required_else_help = true, after_help = EXIT_CODES)]
 pub struct Klamm {
@@ -152,7 +152,7 @@ fn missing_tool(arguments: &[OsString]) -> Option<Failure> {
     let asked = arguments.iter().take(2).filter_map(|argument| tool_name(argument));
     let known = |asked: &str| commands::missing::TOOLS.iter().find(|(name, _)| *name == asked);
     let (name, instead) = asked.into_iter().find_map(known)?;
-    Some(Failure::new(Exit::Failure, format!("Klamm has no {name}"), instead))
+    Some(Failure::new(Exit::Failure, format!("Klamm does not include {name}"), instead))
 }
 
 /// The name of a program without its directory and without `.sh`.

@@ -81,7 +81,7 @@ fn a_cluster_in_one_process() {
     assert!(stderr(&nobody).contains("start it with `klamm serve --nodes 3`"), "{}", stderr(&nobody));
     for (other, why) in [
         (&["--nodes", "2"][..], "contains a cluster of 3 nodes, which cannot be started with 2"),
-        (&[][..], "holds a cluster of 3 nodes, not a single one; add --nodes 3"),
+        (&[][..], "holds a cluster of 3 nodes, not a single node; add --nodes 3"),
     ] {
         let refused = run(&[&["serve", "--listen", "127.0.0.1:0", "--data", &data], other].concat());
         assert_eq!(refused.status.code(), Some(1));
@@ -114,7 +114,9 @@ fn contradictions_name_the_key_and_the_reason() {
     let text = refused("listeners=SSL://:0\nbroker.heartbeat.interval.ms=9000\nno.such.key=1\n", &[]);
     assert!(text.contains("ssl.keystore.location: is missing: listener SSL uses SSL"), "{text}");
     assert!(text.contains("broker.heartbeat.interval.ms: 9000 must be less than"), "{text}");
-    assert!(refused("node.id=7\n", &["--nodes", "3"]).contains("--nodes decides about node.id"));
+    assert!(
+        refused("node.id=7\n", &["--nodes", "3"]).contains("node.id cannot be set together with --nodes")
+    );
 
     // A node that cannot become ready says whom it waits for, and what of its file it does not know.
     let data = directory.path().join("data");

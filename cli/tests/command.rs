@@ -44,7 +44,7 @@ fn a_model_ends_with_the_code_of_what_was_found() {
     assert_eq!(code(&["producer", "--flaw", "ack-before-fsync"]), Some(3));
     let unknown = run(&["check", "producers"]);
     assert_eq!(unknown.status.code(), Some(2));
-    assert!(stderr(&unknown).contains("there are quorum, "), "{}", stderr(&unknown));
+    assert!(stderr(&unknown).contains("expected one of quorum, "), "{}", stderr(&unknown));
 }
 
 /// Goal: a teacher grades many answers, good, bad and none at all, and each costs its own points only.

@@ -141,7 +141,7 @@ fn a_damaged_only_copy_waits_for_its_operator() {
     );
     assert!(end > 0 && end < 2000, "{status}");
     let costs = ask(&[["cluster", "elect", "--unclean", "--dry-run"].as_slice(), &at].concat());
-    let lost = format!("{} records from offset {end} on are lost", RECORDS as u64 - end);
+    let lost = format!("{} records from offset {end} on would be lost", RECORDS as u64 - end);
     assert!(costs[0]["unclean_election"].as_str().is_some_and(|cost| cost.contains(&lost)), "{costs}");
     assert_eq!(
         ask(&[["cluster", "status"].as_slice(), &at].concat())["without_leader"],

@@ -96,7 +96,7 @@ fn brokers_are_added_and_removed() {
 
     cluster.expect(0, "cluster features --set kraft.version=1");
     cluster.kill(3);
-    has(&cluster.expect(1, "cluster remove-controller 2"), "no majority (down or behind: 3)");
+    has(&cluster.expect(1, "cluster remove-controller 2"), "no majority (down or lagging: 3)");
     let removed = cluster.json("cluster decommission 3");
     assert_eq!((&removed["removed_voter"], &removed["unregistered"]), (&json!(true), &json!(true)));
     until("broker 3 is gone", || replicas(&cluster) == [(1, 9), (2, 9), (4, 9)]);

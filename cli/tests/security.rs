@@ -87,9 +87,12 @@ fn the_page_makes_a_secured_cluster() {
     let more = blocks(rest);
     assert!(more.len() > 3, "the other sections have commands, too");
     let told: String = more.iter().map(|block| shell(directory, &format!("{options}\n{block}"))).collect();
-    for word in
-        ["SCRAM-SHA-512", "no rule", "each user, client-id billing", "Completed updating config for user bob"]
-    {
+    for word in [
+        "SCRAM-SHA-512",
+        "no ACL",
+        "default user, client-id billing",
+        "Completed updating config for user bob",
+    ] {
         assert!(told.contains(word), "{word} is not in {told}");
     }
 

@@ -128,7 +128,7 @@ impl Circumstances {
     /// Why a record that was acknowledged by this event may be lost; nothing if it may not.
     pub fn excuse(&self, acknowledged: u32) -> Option<&'static str> {
         if self.acks == Acks::None {
-            return Some("acks=0 promises nothing");
+            return Some(NO_ACKS);
         }
         self.faults
             .iter()
@@ -138,23 +138,39 @@ impl Circumstances {
 
     fn covers(&self, fault: Fault) -> Option<&'static str> {
         match (fault, self.flush, self.acks) {
-            (Fault::UncleanElection, ..) => {
-                Some("an unclean election is the operator's choice to lose records")
-            }
-            (Fault::DisksLost, ..) => Some("the disks of all its synced copies are lost"),
-            (Fault::Failover, _, Acks::Leader) => {
-                Some("acks=1 and another replica led, which need not have had the record")
-            }
-            (Fault::PowerLoss(1..), Flush::Written, Acks::Leader) => {
-                Some("acks=1 with flush policy written does not outlive a loss of power")
-            }
+            (Fault::UncleanElection, ..) => Some(UNCLEAN_ELECTION),
+            (Fault::DisksLost, ..) => Some(DISKS_LOST),
+            (Fault::Failover, _, Acks::Leader) => Some(FAILOVER),
+            (Fault::PowerLoss(1..), Flush::Written, Acks::Leader) => Some(LEADER_POWER_LOSS),
             (Fault::PowerLoss(nodes), Flush::Written, Acks::All) if nodes >= self.min_insync_replicas => {
-                Some(
-                    "flush policy written does not outlive a loss of power of min.insync.replicas nodes at a time",
-                )
+                Some(POWER_LOSS)
             }
             _ => None,
         }
+    }
+}
+
+// The reasons for which the contract allows a loss.
+const NO_ACKS: &str = "acks=0 guarantees nothing";
+const UNCLEAN_ELECTION: &str = "an unclean leader election may lose records";
+const DISKS_LOST: &str = "all disks with a synced copy were lost";
+const FAILOVER: &str = "with acks=1, a new leader may not have the record";
+const LEADER_POWER_LOSS: &str = "with acks=1 and the flush policy written, a power loss may lose records";
+const POWER_LOSS: &str = "with the flush policy written, records may be lost if min.insync.replicas nodes lose power at the same time";
+
+/// The key of a reason from [`Circumstances::excuse`] in JSON output. It stays the same when the wording changes.
+#[must_use]
+pub fn reason_key(reason: &str) -> &str {
+    match reason {
+        NO_ACKS => "acks=0 promises nothing",
+        UNCLEAN_ELECTION => "an unclean election is the operator's choice to lose records",
+        DISKS_LOST => "the disks of all its synced copies are lost",
+        FAILOVER => "acks=1 and another replica led, which need not have had the record",
+        LEADER_POWER_LOSS => "acks=1 with flush policy written does not outlive a loss of power",
+        POWER_LOSS => {
+            "flush policy written does not outlive a loss of power of min.insync.replicas nodes at a time"
+        }
+        other => other,
     }
 }
 

@@ -27,7 +27,7 @@ pub fn text(verdict: &Verdict, events: &Events) -> String {
         let seconds = |nanos: &i64| *nanos as f64 / 1e9;
         let _ = writeln!(
             out,
-            "the longest lag: process {process} was at least {:.3} s behind in {key}, at {:.3} s",
+            "maximum consumer lag: process {process} lagged by at least {:.3} s in {key}, at {:.3} s",
             seconds(lag),
             seconds(time)
         );
@@ -38,7 +38,7 @@ pub fn text(verdict: &Verdict, events: &Events) -> String {
         list(*anomaly, group, false, &mut out);
     }
     if groups().any(|(_, group)| group.allowed > 0) {
-        out.push_str("\nSeen, and no violation:\n");
+        out.push_str("\nAllowed anomalies:\n");
     }
     for (anomaly, group) in groups().filter(|(_, group)| group.allowed > 0) {
         let _ = writeln!(out, "\n{anomaly}: {}", counted(group.allowed, "time"));
@@ -48,7 +48,7 @@ pub fn text(verdict: &Verdict, events: &Events) -> String {
     let shown: Vec<(&u32, &String)> =
         operations.iter().filter_map(|event| events.get_key_value(event)).take(EVENTS_MAX).collect();
     if !shown.is_empty() {
-        out.push_str("\nThe events that are named above, counted from 0:\n");
+        out.push_str("\nReferenced events, numbered from 0:\n");
     }
     for (event, text) in shown {
         let _ = writeln!(out, "  #{event} {}", shortened(text));
@@ -88,15 +88,15 @@ fn counts(verdict: &Verdict) -> String {
     if counts.reused > 0 {
         let _ = write!(
             line,
-            "; {} values were sent more than once, so duplicates of them say nothing",
+            "; {} values were sent more than once, so their duplicates are allowed",
             counts.reused
         );
     }
     if counts.forgotten > 0 {
-        let _ = write!(line, "; {} were forgotten to stay within bounds", counts.forgotten);
+        let _ = write!(line, "; {} were discarded to stay within the memory limit", counts.forgotten);
     }
     if counts.unjudged > 0 {
-        let _ = write!(line, "; {} polled records were not judged for it", counts.unjudged);
+        let _ = write!(line, "; as a result, {} polled records were not checked", counts.unjudged);
     }
     line
 }
@@ -108,7 +108,7 @@ fn list(anomaly: Anomaly, group: &Group, allowed: bool, out: &mut String) {
     for finding in group.findings.iter().filter(|finding| finding.allowed.is_some() == allowed) {
         if finding.allowed.as_deref() != reason {
             reason = finding.allowed.as_deref();
-            let _ = writeln!(out, "  No violation: {}.", reason.unwrap_or_default());
+            let _ = writeln!(out, "  Allowed: {}.", reason.unwrap_or_default());
         }
         let _ = writeln!(out, "  - {}", finding.sentence);
         for step in &finding.steps {

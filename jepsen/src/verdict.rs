@@ -85,7 +85,7 @@ impl Findings {
         let excuse = if self.rules.forbid.contains(&anomaly) {
             None
         } else if self.rules.allow.contains(&anomaly) {
-            Some("it was asked to be allowed")
+            Some("the checker's options allow it")
         } else {
             excuse
         };

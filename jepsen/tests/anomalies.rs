@@ -92,7 +92,10 @@ fn a_record_that_nobody_sent_is_garbage() {
     let poll = "1 invoke poll [[:poll]]\n 1 ok poll [[:poll {:x [[0 :a] [1 :b] [2 :c]]}]]\n";
     let verdict = after_ab(poll);
     assert_eq!(violations(&verdict), ["garbage-read"]);
-    assert_eq!(verdict.findings(Anomaly::GarbageRead)[0].sentence, "#5 polled :c from :x, which nobody sent");
+    assert_eq!(
+        verdict.findings(Anomaly::GarbageRead)[0].sentence,
+        "#5 polled :c from :x, which no producer sent"
+    );
     // Somebody who has begun to send it may have done so.
     assert!(judge(&format!("{AB}2 invoke send [[:send :x :c]]\n{poll}")).is_valid());
 }

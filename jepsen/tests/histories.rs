@@ -111,22 +111,25 @@ fn mistakes_are_told_by_line_and_column() {
             "{\"type\":\"ok\",\"f\":\"poll\"}\n{\"type\":\"okay\"",
             "line 2, column 15: the type of an operation",
         ),
-        ("{:type :ok :f :send :value [[:send :x]]}", "line 1, column 39: a send names a key and a value"),
-        ("\n\n  {:type :ok}", "line 3, column 14: an operation has an f"),
-        ("{\"f\":\"poll\"}", "line 1, column 13: an operation has a type"),
+        ("{:type :ok :f :send :value [[:send :x]]}", "line 1, column 39: a send needs a key and a value"),
+        ("\n\n  {:type :ok}", "line 3, column 14: an operation needs the field f"),
+        ("{\"f\":\"poll\"}", "line 1, column 13: an operation needs a type"),
         ("hello", "line 1, column 1: expected an operation, a map in braces, found 'h'"),
         ("{\"type\" \"ok\"}", "line 1, column 9: expected a colon, found '\"'"),
         (
             "{\"type\":\"ok\" \"f\":\"poll\"}",
             "line 1, column 14: expected a comma or the end of the list, found '\"'",
         ),
-        ("{:type :ok :f :poll", "line 1, column 20: the history ends inside of an operation"),
+        ("{:type :ok :f :poll", "line 1, column 20: the history ends inside an operation"),
         ("[{:type :ok :f :poll}", "line 1, column 22: the history ends inside"),
         (
             "{:type :ok :f :poll :value [[:poll {:x [[1 2 3]]}]]}",
-            "line 1, column 46: a record is a pair of offset and value",
+            "line 1, column 46: a record must be a pair of offset and value",
         ),
-        ("{:type :ok :f :poll :value [[:poll {:x [[:o 2]]}]]}", "line 1, column 44: an offset is a number"),
+        (
+            "{:type :ok :f :poll :value [[:poll {:x [[:o 2]]}]]}",
+            "line 1, column 44: an offset must be a number",
+        ),
     ] {
         let told = mistake(text);
         assert!(

@@ -61,21 +61,22 @@ impl Table {
         page.again(&self.again);
         page.section("Bugs");
         page.paragraph(
-            "One bug at a time is put back, and random runs are done until a check fires. The bar goes from the luckiest search to \
-             the unluckiest, on a scale that doubles; the mark is the median. The baseline runs the same seeds with all faults in \
-             every run, instead of some that are drawn for each.",
+            "Each bug is injected alone, and random runs continue until a check fails. The bar \
+                 spans the shortest to the longest search on a logarithmic scale; the dot is the \
+                 median. The baseline runs the same seeds with all faults enabled in every run, instead \
+                 of a random subset.",
         );
         let headings = [
             "",
             "bug",
-            "how hard",
+            "difficulty",
             "seeds",
             "CPU s",
-            "noticed by",
+            "detected by",
             "baseline: seeds",
             "CPU s",
-            "noticed by",
-            "shows it",
+            "detected by",
+            "reproduce",
         ];
         let rows = self.rows.iter().map(|row| {
             let mut cells = vec![
@@ -98,7 +99,7 @@ impl Table {
 
 /// Seeds as a bar; a search in vain ends where it was given up.
 fn bar([least, median, most]: [Option<u64>; 3], seeds_max: u64) -> String {
-    let Some(least) = least else { return format!("not in {seeds_max}") };
+    let Some(least) = least else { return format!("not found in {seeds_max}") };
     let word = |seeds: Option<u64>| {
         seeds.map_or_else(|| format!("more than {seeds_max}"), |seeds| seeds.to_string())
     };
@@ -125,6 +126,8 @@ mod tests {
         };
         let page = Table { seeds_max: 100, rows: vec![row], ..Table::default() }.page();
         assert!(page.contains("more than 100 (3 to more than 100)"), "{page}");
-        assert!(page.contains("not in 100") && page.contains("&lt;b&gt;bold") && !page.contains("<b>bold"));
+        assert!(
+            page.contains("not found in 100") && page.contains("&lt;b&gt;bold") && !page.contains("<b>bold")
+        );
     }
 }

@@ -105,7 +105,7 @@ impl Campaign {
         page.facts(&self.facts);
         page.again(&self.again);
         if !self.failures.is_empty() {
-            page.section("What failed");
+            page.section("Failures");
             self.failures.iter().for_each(|failure| show(&mut page, failure));
             self.shrinking(&mut page);
         }
@@ -113,7 +113,9 @@ impl Campaign {
             && !rows.is_empty()
         {
             page.section("Failovers");
-            page.paragraph("From the end of a leader to the first write that another one acknowledges.");
+            page.paragraph(
+                "Time from the loss of a leader to the first write that its successor acknowledges.",
+            );
             let headings: Vec<&str> = headings.iter().map(String::as_str).collect();
             page.table(&headings, rows.iter().map(|row| row.iter().cloned().map(Cell::Text).collect()));
         }
@@ -134,7 +136,7 @@ impl Campaign {
                 Cell::Text(failure.name.clone()),
                 Cell::Number(shrunk.events.0),
                 Cell::Number(shrunk.events.1),
-                Cell::Text(format!("{}.{} times", tenths / 10, tenths % 10)),
+                Cell::Text(format!("{}.{}×", tenths / 10, tenths % 10)),
                 Cell::Number(shrunk.runs),
                 Cell::Text(format!("{}.{} s", shrunk.milliseconds / 1000, shrunk.milliseconds / 100 % 10)),
             ]
@@ -142,22 +144,23 @@ impl Campaign {
         let rows: Vec<_> = rows.collect();
         if !rows.is_empty() {
             page.section("Shrinking");
-            page.table(&["run", "events", "events after", "smaller", "runs tried", "time"], rows);
+            page.table(&["run", "events", "events after", "reduction", "runs tried", "time"], rows);
         }
     }
 
     fn reached(&self, page: &mut Page) {
-        page.section("What was reached");
+        page.section("Coverage");
         let never: Vec<&Point> = self.points.iter().filter(|point| point.count == 0).collect();
         let hit = self.points.len() - never.len();
         page.paragraph(&format!(
-            "A green campaign that explored nothing proves nothing: {hit} of {} points that must sometimes be hit were hit.",
+            "The runs hit {hit} of {} coverage points. A campaign tests only the situations that it \
+                 reaches.",
             self.points.len()
         ));
         if !never.is_empty() {
             let is_little = self.events.len() < ENOUGH_RUNS;
             if is_little {
-                page.raw("<details><summary>Never hit, which says little after so few runs</summary>");
+                page.raw("<details><summary>Never hit (expected with so few runs)</summary>");
             } else {
                 page.heading("Never hit");
             }
@@ -193,11 +196,12 @@ impl Campaign {
             ]
         });
         page.table(&["", "fault", "strikes"], rows);
-        page.section("Pairs of faults");
+        page.section("Fault pairs");
         let met = self.faults.iter().flat_map(|fault| &fault.met);
         let (pairs, never) = met.fold((0, 0), |(all, never), runs| (all + 1, never + u64::from(*runs == 0)));
         page.paragraph(&format!(
-            "Runs in which both have struck: {} of {pairs} pairs have met. 0 marks a pair that never has.",
+            "Number of runs that injected both faults. {} of {pairs} pairs occurred together; 0 \
+                 marks a pair that did not.",
             pairs - never
         ));
         page.raw(&self.matrix());
@@ -246,7 +250,7 @@ impl Campaign {
         }
         let bars = counts.iter().enumerate().map(|(bar, count)| (bar as f64 * width, f64::from(*count)));
         let chart = Chart {
-            alternative: "How many runs had how many events".to_owned(),
+            alternative: "Histogram of events per run".to_owned(),
             up: "runs",
             across: "events",
             content: Content::Bars(width, bars.collect()),
@@ -256,7 +260,7 @@ impl Campaign {
             from_zero: false,
         };
         let caption = format!(
-            "How many events a run has: half of them at most {}, the longest {}. The longest hundredth is not drawn.",
+            "Events per run: median {}, maximum {}. The longest 1% of runs are not shown.",
             grouped(events[(events.len() - 1) / 2]),
             grouped(events[events.len() - 1])
         );
@@ -271,11 +275,8 @@ fn show(page: &mut Page, failure: &Failure) {
     lines.extend(failure.shrunk.as_ref().map(|shrunk| shrunk.again.clone()));
     page.again(&lines);
     let pages = [
-        (
-            "How it came to that, in the smallest run that fails like it",
-            failure.shrunk.as_ref().and_then(|it| it.page.as_ref()),
-        ),
-        ("How it came to that, in the whole run", failure.page.as_ref()),
+        ("Report of the shrunk run", failure.shrunk.as_ref().and_then(|it| it.page.as_ref())),
+        ("Report of the full run", failure.page.as_ref()),
     ];
     for (words, target) in pages.iter().filter_map(|(words, target)| Some((words, target.as_ref()?))) {
         page.raw(&format!("<p><a href=\"{}\">{words}</a></p>", escaped(target)));

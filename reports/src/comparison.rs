@@ -70,7 +70,7 @@ impl Comparison {
     pub fn page(&self) -> String {
         let mut page = Page::judged(&self.title, self.holds, &self.verdict, &self.lead);
         page.again(&self.again);
-        page.section("Side by side");
+        page.section("Summary");
         let names = self.sides.iter().map(|side| side.name.as_str());
         let headings: Vec<&str> = core::iter::once("").chain(names).collect();
         let cell = |entry: &Entry| match entry.is_broken {
@@ -85,13 +85,14 @@ impl Comparison {
         );
         self.reasons.iter().for_each(|reason| page.paragraph(reason));
         if self.sides.iter().any(|side| !side.acknowledged.is_empty()) {
-            page.section("On one time axis");
-            let caption = "Bars are records acknowledged per second, as high for one system as for the other. Shades and letters are faults, \
-                           and how long they last. The thick line below marks times of more than a second in which nothing was acknowledged.";
+            page.section("Timeline");
+            let caption = "Bars show acknowledged records per second, on the same scale for all systems. Letters \
+                 mark faults, and shading shows how long they last. The thick line marks outages: more \
+                 than one second without an acknowledgement.";
             page.figure(&self.svg(), "", caption);
         }
         if !self.away.is_empty() {
-            page.section("Away, by fault");
+            page.section("Outages by fault");
             let headings: Vec<&str> =
                 ["", "fault"].into_iter().chain(headings.iter().skip(1).copied()).collect();
             page.table(
@@ -102,8 +103,9 @@ impl Comparison {
                 }),
             );
             page.paragraph(
-                "How often it struck, and the times of more than a second without an acknowledged record that began with it or after it: the \
-                 longest, and all together.",
+                "Number of injections of each fault, and the longest and total duration of the \
+                     outages that started during or after it. An outage is more than one second without \
+                     an acknowledgement.",
             );
         }
         for side in &self.sides {
@@ -123,7 +125,7 @@ impl Comparison {
         let bars: Vec<Vec<f64>> = self.sides.iter().map(|side| bars(side, step)).collect();
         let most = bars.iter().flatten().copied().fold(1.0, f64::max);
         let height = PART * self.sides.len() as f64 + 12.0;
-        let text = "Records acknowledged per second by each system, and the faults it met, over time";
+        let text = "Records acknowledged per second by each system, and the injected faults, over time";
         let mut svg = format!(
             "<svg class=\"chart\" viewBox=\"0 0 {} {height:.0}\" role=\"img\" aria-label=\"{text}\"><title>{text}</title>",
             width()
@@ -190,7 +192,7 @@ fn draw(side: &Side, bars: &[f64], (top, end, most): (f64, f64, f64), svg: &mut 
             (across(seconds(*from), end), across(seconds(*to), end) - across(seconds(*from), end));
         let _ = write!(
             svg,
-            "<rect class=\"silence\" x=\"{x:.1}\" y=\"{:.0}\" width=\"{wide:.1}\" height=\"6\"><title>away for {}</title></rect>",
+            "<rect class=\"silence\" x=\"{x:.1}\" y=\"{:.0}\" width=\"{wide:.1}\" height=\"6\"><title>unavailable for {}</title></rect>",
             floor + 3.0,
             span(to - from)
         );
@@ -251,6 +253,6 @@ mod tests {
         );
         assert!(!page.contains("<i>") && !page.contains("<b>") && page.contains("a &lt;b&gt;"), "{page}");
         assert_eq!(page.matches("class=\"silence\"").count(), 1);
-        assert!(page.contains("away for 8.00 s"), "{page}");
+        assert!(page.contains("unavailable for 8.00 s"), "{page}");
     }
 }

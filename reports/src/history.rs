@@ -68,25 +68,25 @@ impl History {
             broken.iter().for_each(|anomaly| show(&mut page, anomaly));
         }
         if !self.lanes.is_empty() {
-            page.section("Around the first finding");
+            page.section("Operations around the first finding");
             let svg = lanes::svg(&self.lanes, self.lanes_end, &[], "Operations of each process over time");
             let legend = lanes::legend(&[State::Ok, State::Failed, State::Unknown]);
-            let caption = "Operations from their beginning to their end, in seconds since the first one shown; those that \
-                           findings name have a thick border.";
+            let caption = "Each bar is an operation, from invocation to completion, in seconds since the first \
+                 one shown. Operations in findings have a thick border.";
             page.figure(&svg, &legend, caption);
         }
         if !harmless.is_empty() {
-            page.section("Seen, and no violation");
+            page.section("Allowed anomalies");
             harmless.iter().for_each(|anomaly| show(&mut page, anomaly));
         }
         if !self.answers.is_empty() {
-            page.section("What senders saw");
+            page.section("Producer throughput and latency");
             run::load(&mut page, &self.answers, &self.strikes, self.end);
         }
         run::strikes(&mut page, &self.strikes);
         if !self.events.is_empty() {
-            page.section("Everything else");
-            page.folded("The events that are named above, counted from 0", &self.events);
+            page.section("Details");
+            page.folded("Referenced events, numbered from 0", &self.events);
         }
         page.finish()
     }
@@ -95,16 +95,14 @@ impl History {
 fn show(page: &mut Page, anomaly: &Anomaly) {
     let Anomaly { name, meaning, violations, allowed, findings } = anomaly;
     page.heading(name);
-    page.paragraph(&format!(
-        "{meaning}. Found {violations} times, and {allowed} times where it is no violation."
-    ));
+    page.paragraph(&format!("{meaning}. Violations: {violations}. Allowed occurrences: {allowed}."));
     for (finding, excuse) in findings {
         match excuse {
             None => page.finding(finding),
             Some(excuse) => {
                 let mut html = String::from("<article class=\"finding allowed\">");
                 let _ = write!(html, "<p>{}</p>", escaped(&finding.sentence));
-                let _ = write!(html, "<p class=\"quiet\">No violation: {}</p></article>", escaped(excuse));
+                let _ = write!(html, "<p class=\"quiet\">Allowed: {}</p></article>", escaped(excuse));
                 page.raw(&html);
             }
         }

@@ -221,7 +221,8 @@ impl Scene {
         let words_at = if layout.is_narrow { 0.0 } else { beside };
         let drawing = Drawing { scene: self, lanes, rows: &rows, layout, words_at };
         let text = escaped(
-            "Hosts side by side, time going down, and the messages between them; the words stand beside it",
+            "Sequence diagram of the messages between hosts, with time running downwards and a \
+                 description beside each message",
         );
         let mut svg = format!(
             "<svg class=\"{}\" width=\"{width:.0}\" height=\"{height:.0}\" viewBox=\"0 0 {width:.0} {height:.0}\" \

@@ -49,10 +49,11 @@ impl Score {
         let mut page = Page::new(&self.title, self.holds, &self.lead);
         page.facts(&self.facts);
         page.again(&self.again);
-        page.section("Mistakes");
+        page.section("Injected bugs");
         page.paragraph(
-            "One mistake at a time is put back into the broker, and random runs are done until a check fires. The bar goes \
-             from the luckiest search to the unluckiest, on a scale that doubles; the mark is the median.",
+            "Each bug is injected into the broker alone, and random runs continue until a check \
+                 fails. The bar spans the shortest to the longest search on a logarithmic scale; the \
+                 dot is the median.",
         );
         let most = self.rows.iter().filter_map(|row| row.runs).map(|runs| runs.2).max().unwrap_or(1);
         let rows = self.rows.iter().map(|row| {
@@ -69,13 +70,13 @@ impl Score {
         });
         page.table(
             &[
-                "mistake",
+                "bug",
                 "verdict",
                 "runs to the first failure",
-                "reached by",
-                "noticed by",
-                "made smaller",
-                "again",
+                "runs that reach it",
+                "detected by",
+                "shrunk",
+                "reproduce",
             ],
             rows,
         );

@@ -29,11 +29,11 @@ pub fn parse_resource(text: &str) -> Result<Resource, String> {
     let (kind, name) = text.split_once(':').unwrap_or((text, ""));
     let Some(kind) = ResourceType::parse(kind) else {
         let kinds: Vec<&str> = ResourceType::ALL.iter().map(|kind| kind.name()).collect();
-        return Err(format!("it must be TYPE:NAME, and the type one of {}", kinds.join(", ")));
+        return Err(format!("expected TYPE:NAME, where TYPE is one of {}", kinds.join(", ")));
     };
     match (kind, name) {
         (ResourceType::Cluster, "" | CLUSTER) => Ok(Resource { kind, name: CLUSTER.to_owned() }),
-        (ResourceType::Cluster, _) => Err("there is one cluster: write `cluster`".into()),
+        (ResourceType::Cluster, _) => Err("the cluster resource has no name; write `cluster`".into()),
         (_, "") => Err(format!("the name is missing, as in {text}:NAME")),
         (_, name) => Ok(Resource { kind, name: name.to_owned() }),
     }
@@ -45,7 +45,7 @@ pub fn parse_resource(text: &str) -> Result<Resource, String> {
 /// It is empty.
 pub fn parse_principal(text: &str) -> Result<Principal, String> {
     if text.is_empty() {
-        return Err("it must be USER, or TYPE:NAME".into());
+        return Err("expected USER or TYPE:NAME".into());
     }
     Ok(Principal::parse(text).unwrap_or_else(|| Principal::user(text)))
 }
@@ -57,7 +57,7 @@ pub fn parse_principal(text: &str) -> Result<Principal, String> {
 pub fn parse_operation(text: &str) -> Result<Operation, String> {
     Operation::parse(text).ok_or_else(|| {
         let all: Vec<&str> = Operation::ALL.iter().map(|operation| operation.name()).collect();
-        format!("it is one of {}", all.join(", "))
+        format!("expected one of {}", all.join(", "))
     })
 }
 
@@ -77,8 +77,8 @@ pub fn rules(
         |operation: &&Operation| **operation != Operation::All && !kind.operations().contains(operation);
     if let Some(operation) = operations.iter().find(fits) {
         let known: Vec<&str> = kind.operations().iter().map(|known| known.name()).collect();
-        let what = format!("nobody can {operation} a {kind}");
-        let why = format!("it is one of {}, All", known.join(", "));
+        let what = format!("the operation {operation} does not apply to the resource type {kind}");
+        let why = format!("expected one of {}, All", known.join(", "));
         return Err(Failure::new(Exit::Usage, what, why));
     }
     let acl = |operation: &Operation| Acl {
@@ -114,14 +114,14 @@ pub fn told<T>(result: Result<T, ApiError>) -> Result<T, Failure> {
     result.map_err(|error| {
         let next = match error.code {
             ErrorCode::SECURITY_DISABLED => {
-                "set authorizer.class.name on every node; until then everybody may do everything"
+                "set authorizer.class.name on every node; without an authorizer, all operations are allowed"
             }
             ErrorCode::CLUSTER_AUTHORIZATION_FAILED => {
-                "ask as a super user, or as somebody who may alter the cluster"
+                "connect as a super user, or as a user with the Alter permission on the cluster"
             }
             _ => "",
         };
-        Failure::new(Exit::Failure, "the cluster did not do it", error).next(next)
+        Failure::new(Exit::Failure, "the request failed", error).next(next)
     })
 }
 
@@ -198,8 +198,10 @@ fn explain(
         named(*kind, name)
     );
     match decision {
-        Decision::SuperUser => (format!("{principal} is one of super.users, who may do everything"), None),
-        Decision::Allowed(acl) => (format!("this rule allows it: {acl}"), None),
+        Decision::SuperUser => {
+            (format!("{principal} is listed in super.users, so all operations are allowed"), None)
+        }
+        Decision::Allowed(acl) => (format!("this ACL allows it: {acl}"), None),
         Decision::Denied(acl) => {
             let prefixed = if acl.pattern == PatternType::Prefixed { " --prefixed" } else { "" };
             let host = if &*acl.host == "*" { String::new() } else { format!(" --host {}", acl.host) };
@@ -209,20 +211,21 @@ fn explain(
                 spelled(acl.operation.name()),
                 named(acl.resource_type, &acl.name),
             );
-            (format!("this rule denies it, and wins over all that allow: {acl}"), Some(undo))
+            (format!("this ACL denies it, and DENY overrides ALLOW: {acl}"), Some(undo))
         }
         Decision::NotAllowed => {
-            let reason = format!("no rule allows {operation} on {kind}:{name} to {principal} from {host}");
+            let reason = format!("no ACL allows {operation} on {kind}:{name} for {principal} from {host}");
             (reason, Some(grant))
         }
         Decision::NoAcl { allowed: true } => {
             let reason = format!(
-                "no rule is about {kind}:{name}, and allow.everyone.if.no.acl.found is true: the first rule about it shuts out everybody else"
+                "{kind}:{name} has no ACL, and allow.everyone.if.no.acl.found is true; once it has \
+                     an ACL, only the allowed principals have access"
             );
             (reason, None)
         }
         Decision::NoAcl { allowed: false } => {
-            (format!("no rule is about {kind}:{name}, and what is not allowed is denied"), Some(grant))
+            (format!("{kind}:{name} has no ACL, and access is denied by default"), Some(grant))
         }
     }
 }
@@ -287,7 +290,7 @@ mod tests {
         use PatternType::{Literal, Prefixed};
         let grant = "klamm acl add allow User:alice write topic:orders";
         let (reason, next) = explained(&[]);
-        assert!(reason.starts_with("no rule is about Topic:orders"), "{reason}");
+        assert!(reason.starts_with("Topic:orders has no ACL"), "{reason}");
         assert_eq!(next.as_deref(), Some(grant));
         let (reason, next) =
             explained(&[("orders", Permission::Allow, Literal), ("ord", Permission::Deny, Prefixed)]);

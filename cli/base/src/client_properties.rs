@@ -178,10 +178,10 @@ impl ClientProperties {
         let expected = match Mechanism::parse(text) {
             // Which is meant if nothing is said.
             Some(Mechanism::Gssapi) if !tickets::IS_BUILT => {
-                format!("{NOT_BUILT}. The others are {}", names.replace(", GSSAPI", ""))
+                format!("{NOT_BUILT}. The other mechanisms are {}", names.replace(", GSSAPI", ""))
             }
             Some(mechanism) => return Ok(Some(mechanism)),
-            None => format!("there are {names}"),
+            None => format!("expected one of {names}"),
         };
         Err(wrong("sasl.mechanism", text, &expected))
     }
@@ -207,7 +207,7 @@ impl ClientProperties {
             return Ok(None);
         }
         let source = TicketSource::read(|key| self.get(key).map(Into::into), self.module()?.as_ref());
-        let source = source.map_err(|error| Failure::new(Exit::Usage, "cannot log in", error))?;
+        let source = source.map_err(|error| Failure::new(Exit::Usage, "authentication failed", error))?;
         Ok(Some(Tickets::new(source)))
     }
 
@@ -238,10 +238,14 @@ impl ClientProperties {
                 Ok(Some(Credentials { mechanism, username: username.into(), password, by_token }))
             }
             _ => {
-                let why = format!("security.protocol is {}, and nobody is named", self.security_protocol()?);
-                let next = "write into the file: sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
-                            required username=\"NAME\" password=\"...\";";
-                Err(Failure::new(Exit::Usage, "cannot log in", why).next(next))
+                let why = format!(
+                    "security.protocol is {}, but no credentials are configured",
+                    self.security_protocol()?
+                );
+                let next = "add this line to the file: \
+                     sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+                     username=\"NAME\" password=\"...\";";
+                Err(Failure::new(Exit::Usage, "authentication failed", why).next(next))
             }
         }
     }
@@ -257,7 +261,7 @@ impl ClientProperties {
             "security.protocol",
             &mut protocol,
             SecurityProtocol::parse,
-            &format!("it is one of {names}"),
+            &format!("expected one of {names}"),
         )?;
         Ok(protocol)
     }
@@ -270,7 +274,7 @@ impl ClientProperties {
         if !self.security_protocol()?.uses_tls() {
             return Ok(None);
         }
-        let refused = |why: String| Failure::new(Exit::Usage, "cannot speak TLS", why);
+        let refused = |why: String| Failure::new(Exit::Usage, "cannot set up TLS", why);
         let has_truststore =
             TRUSTSTORE_KEYS.iter().any(|key| self.get(key).is_some_and(|value| !value.is_empty()));
         let defaults =
@@ -303,11 +307,16 @@ impl ClientProperties {
     }
 
     fn number<T: std::str::FromStr>(&self, key: &str, target: &mut T) -> Result<(), Failure> {
-        self.set(key, target, |text| text.parse().ok(), "it is no whole number, or too large")
+        self.set(
+            key,
+            target,
+            |text| text.parse().ok(),
+            "expected an integer within the range of this setting",
+        )
     }
 
     fn boolean(&self, key: &str, target: &mut bool) -> Result<(), Failure> {
-        self.set(key, target, parse_boolean, "it is neither true nor false")
+        self.set(key, target, parse_boolean, "expected true or false")
     }
 
     fn text(&self, key: &str, target: &mut Str) -> Result<(), Failure> {
@@ -357,17 +366,17 @@ impl ClientProperties {
             self.number("session.timeout.ms", &mut group.session_timeout_ms)?;
             self.number("heartbeat.interval.ms", &mut group.heartbeat_interval_ms)?;
             self.number("max.poll.interval.ms", &mut group.max_poll_interval_ms)?;
-            let known =
-                "it is range, roundrobin, sticky or cooperative-sticky, or Kafka's class for one of them";
+            let known = "expected range, roundrobin, sticky, cooperative-sticky, or the name of Kafka's \
+                     class for one of them";
             self.set("partition.assignment.strategy", &mut group.assignors, assignors, known)?;
         }
         self.set(
             "auto.offset.reset",
             &mut config.auto_offset_reset,
             offset_reset,
-            "it is earliest, latest or none",
+            "expected earliest, latest or none",
         )?;
-        let levels = "it is read_committed or read_uncommitted";
+        let levels = "expected read_committed or read_uncommitted";
         self.set("isolation.level", &mut config.isolation, isolation, levels)?;
         self.text("client.rack", &mut config.client_rack)?;
         self.boolean("enable.auto.commit", &mut config.enable_auto_commit)?;
@@ -383,13 +392,13 @@ impl ClientProperties {
     /// # Errors
     /// A value that cannot be, or that contradicts another one.
     pub fn producer(&self, config: &mut ProducerConfig) -> Result<(), Failure> {
-        self.set("acks", &mut config.acks, acks, "it is 0, 1, all or -1")?;
+        self.set("acks", &mut config.acks, acks, "expected 0, 1, all or -1")?;
         // Without acks=all there is none, unless somebody insists.
         config.enable_idempotence &= config.acks == Acks::All;
         self.boolean("enable.idempotence", &mut config.enable_idempotence)?;
         self.number("batch.size", &mut config.batch_size)?;
         self.number("linger.ms", &mut config.linger_ms)?;
-        let codecs = "it is none, gzip, snappy, lz4 or zstd";
+        let codecs = "expected none, gzip, snappy, lz4 or zstd";
         self.set("compression.type", &mut config.compression, Codec::from_name, codecs)?;
         self.number("max.request.size", &mut config.max_request_size)?;
         self.number("buffer.memory", &mut config.buffer_memory)?;
@@ -403,7 +412,7 @@ impl ClientProperties {
             let least = config.linger_ms.saturating_add(config.cluster.request_timeout_ms);
             config.delivery_timeout_ms = config.delivery_timeout_ms.max(least);
         }
-        config.check().map_err(|why| Failure::new(Exit::Usage, "cannot write with these settings", why))
+        config.check().map_err(|why| Failure::new(Exit::Usage, "invalid producer configuration", why))
     }
 }
 

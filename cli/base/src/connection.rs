@@ -43,12 +43,12 @@ const CONNECT_MAX_MS: u32 = 30_000;
 /// How long the name of a host may be looked up before that is told.
 const LOOKUP: Duration = Duration::from_secs(1);
 /// What to do when there is no broker.
-const START_ONE: &str = "start a broker with `klamm serve`, or name one with --bootstrap-server";
+const START_ONE: &str = "start a broker with `klamm serve`, or specify one with --bootstrap-server";
 
 /// Where the cluster is.
 #[derive(Clone, Debug, Args)]
 pub struct ClusterOptions {
-    /// Brokers to ask first
+    /// Brokers to connect to
     #[arg(
         short,
         long = "bootstrap-server",
@@ -60,7 +60,7 @@ pub struct ClusterOptions {
         help_heading = GENERAL
     )]
     pub bootstrap_server: Vec<String>,
-    /// Give up after so many seconds without an answer [default: 30, and 2 where nobody listens]
+    /// Timeout in seconds [default: 30, or 2 if the connection is refused]
     #[arg(long, value_name = "SECONDS", global = true, help_heading = GENERAL)]
     timeout: Option<u32>,
     /// The addresses are those of controllers.
@@ -131,7 +131,7 @@ impl ClusterOptions {
         while !is_open(&doors) {
             if started.elapsed() >= patience {
                 let what = format!("cannot reach {}", self.shown());
-                return Err(Failure::new(Exit::Unreachable, what, "nobody listens there").next(START_ONE));
+                return Err(Failure::new(Exit::Unreachable, what, "connection refused").next(START_ONE));
             }
             std::thread::sleep(Duration::from_millis(100));
         }
@@ -149,11 +149,11 @@ impl ClusterOptions {
             }
         }
         if let (true, Some((address, error))) = (doors.is_empty(), unknown.first()) {
-            let next = "correct the name, or name a broker with --bootstrap-server";
+            let next = "correct the host name, or specify a broker with --bootstrap-server";
             return Err(Failure::new(Exit::Unreachable, format!("cannot reach {address}"), error).next(next));
         }
         for (address, error) in unknown {
-            say(&format!("going on without {address}: {error}"));
+            say(&format!("skipping {address}: {error}"));
         }
         Ok(doors)
     }
@@ -168,9 +168,7 @@ impl ClusterOptions {
         let addresses = servers.filter(|server| !server.is_empty()).map(|text| parse_address(text, protocol));
         let addresses: Vec<(Str, u16)> = addresses.collect::<Result<_, _>>()?;
         match addresses.is_empty() {
-            true => {
-                Err(Failure::new(Exit::Usage, "there is no broker to ask", "--bootstrap-server is empty"))
-            }
+            true => Err(Failure::new(Exit::Usage, "no broker to connect to", "--bootstrap-server is empty")),
             false => Ok(addresses),
         }
     }
@@ -207,7 +205,7 @@ fn resolve(host: &Str, port: u16) -> Result<Vec<SocketAddr>, String> {
         let _ = done.send((&*name, port).to_socket_addrs().map(Iterator::collect));
     });
     let found: io::Result<Vec<SocketAddr>> = lookup.recv_timeout(LOOKUP).unwrap_or_else(|_| {
-        say(&format!("still looking for the address of {host}"));
+        say(&format!("still resolving the host name {host}"));
         lookup.recv().unwrap_or_else(|_| Err(io::ErrorKind::NotFound.into()))
     });
     match found {
@@ -236,7 +234,7 @@ fn is_open(doors: &[SocketAddr]) -> bool {
 /// Reads `host:port`, also with the name of a listener in front, as brokers are configured with.
 fn parse_address(text: &str, spoken: SecurityProtocol) -> Result<(Str, u16), Failure> {
     let wrong = |why: &str| {
-        Failure::new(Exit::Usage, format!("`{text}` is no address"), why)
+        Failure::new(Exit::Usage, format!("invalid address `{text}`"), why)
             .next("for example --bootstrap-server 127.0.0.1:9092")
     };
     let address = match text.split_once("://") {
@@ -245,12 +243,12 @@ fn parse_address(text: &str, spoken: SecurityProtocol) -> Result<(Str, u16), Fai
             if let Some(asked) =
                 asked.filter(|asked| *asked != SecurityProtocol::Plaintext && *asked != spoken)
             {
-                let why = format!("it asks for {asked}, and {spoken} is spoken");
+                let why = format!("the address specifies {asked}, but the client is configured for {spoken}");
                 return Err(wrong(&why)
-                    .next(format!("name a file with security.protocol={asked} by --command-config")));
+                    .next(format!("use --command-config with a file that sets security.protocol={asked}")));
             }
             if matches!(listener.to_uppercase().as_str(), "HTTP" | "HTTPS") {
-                return Err(wrong("it asks for HTTP, and brokers speak Kafka's protocol"));
+                return Err(wrong("it is an HTTP address, but brokers use the Kafka protocol"));
             }
             address
         }
@@ -261,7 +259,7 @@ fn parse_address(text: &str, spoken: SecurityProtocol) -> Result<(Str, u16), Fai
         Some((host, port)) if !host.is_empty() && port > 0 => {
             Ok((host.trim_start_matches('[').trim_end_matches(']').into(), port))
         }
-        _ => Err(wrong("it must be HOST:PORT")),
+        _ => Err(wrong("expected HOST:PORT")),
     }
 }
 
@@ -423,7 +421,7 @@ pub async fn unanswered(options: &ClusterOptions) -> Failure {
 
 /// The failure of everything that found nobody to talk to.
 pub fn unreachable_brokers(options: &ClusterOptions) -> Failure {
-    let why = format!("no answer within {} s", options.timeout_ms() / 1000);
+    let why = format!("no response within {} s", options.timeout_ms() / 1000);
     Failure::new(Exit::Unreachable, format!("cannot reach {}", options.shown()), why).next(START_ONE)
 }
 

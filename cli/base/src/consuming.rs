@@ -27,7 +27,7 @@ const POLL_MS: u32 = 200;
 /// How long closing may take; the group finds out by itself after its session timeout.
 const CLOSE_MAX: Duration = Duration::from_secs(5);
 /// What to do about partitions that do not get any further.
-const LOOK_AT_BROKERS: &str = "look at `klamm cluster status`, or wait longer with --timeout";
+const LOOK_AT_BROKERS: &str = "see `klamm cluster status`, or increase --timeout";
 
 /// What is consumed.
 #[derive(Clone, Debug)]
@@ -127,8 +127,8 @@ pub fn ends(
     };
     let patience = patience(reach);
     runtime.block_on(async { tokio::time::timeout(patience, look).await }).unwrap_or_else(|_| {
-        let why = format!("not every partition has told it within {} s", patience.as_secs());
-        Err(Failure::new(Exit::Unreachable, "cannot look for the ends", why).next(LOOK_AT_BROKERS))
+        let why = format!("some partition leaders did not respond within {} s", patience.as_secs());
+        Err(Failure::new(Exit::Unreachable, "cannot look up the end offsets", why).next(LOOK_AT_BROKERS))
     })
 }
 
@@ -192,14 +192,16 @@ impl Standing {
     /// What is missing to these ends, in words; `None` if they are reached.
     fn missing(&self, ends: &BTreeMap<TopicPartition, Offset>) -> Option<String> {
         if !self.has_its_share {
-            return Some("the group has not given this member its partitions".to_owned());
+            return Some("the group has not assigned partitions to this member".to_owned());
         }
         self.positions.iter().find_map(|(name, position)| {
             // What came later was empty when it was looked at.
             let end = ends.get(name).copied().unwrap_or(0);
             match position {
-                Some(position) => (*position < end).then(|| format!("{name} is at {position} of {end}")),
-                None => (end > 0).then(|| format!("nobody says where to begin in {name}")),
+                Some(position) => {
+                    (*position < end).then(|| format!("{name} is at offset {position} of {end}"))
+                }
+                None => (end > 0).then(|| format!("the start position in {name} is unknown")),
             }
         })
     }
@@ -272,8 +274,10 @@ async fn run(
         } else if let Some(patience) = until.reach.as_ref().map(patience)
             && missing_since.elapsed() >= patience
         {
-            let why = format!("{what}, and that has not changed for {} s", patience.as_secs());
-            return Err(Failure::new(Exit::Unreachable, "the end was not reached", why).next(LOOK_AT_BROKERS));
+            let why = format!("{what}, with no progress for {} s", patience.as_secs());
+            return Err(
+                Failure::new(Exit::Unreachable, "the log end was not reached", why).next(LOOK_AT_BROKERS)
+            );
         }
     }
 }
@@ -311,7 +315,13 @@ async fn next_poll(
         let outcome = match client.outcome().await {
             Some(Told::Polled(records, standing)) => return Ok((records, standing)),
             Some(Told::Other(outcome)) => outcome,
-            None => return Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended")),
+            None => {
+                return Err(Failure::new(
+                    Exit::Failure,
+                    "cannot consume",
+                    "the consumer stopped unexpectedly",
+                ));
+            }
         };
         match outcome {
             ConsumerOutcome::Error(error) => on_error(&error)?,
@@ -320,16 +330,22 @@ async fn next_poll(
             }
             ConsumerOutcome::Assigned(partitions) if tells => {
                 say(&match partitions.is_empty() {
-                    true => "the group has no partition left for this member".to_owned(),
-                    false => format!("this member of the group reads {}", named(&partitions)),
+                    true => "the group has assigned no partition to this member".to_owned(),
+                    false => format!("the group has assigned {} to this member", named(&partitions)),
                 });
             }
             ConsumerOutcome::Lost(partitions) if tells => {
-                say(&format!("the group has taken {} away", named(&partitions)));
+                say(&format!("this member has lost its assignment of {}", named(&partitions)));
             }
-            ConsumerOutcome::Assigned(partitions) => tracing::info!(?partitions, "assigned"),
-            ConsumerOutcome::Revoked(partitions) => tracing::info!(?partitions, "revoked"),
-            ConsumerOutcome::Lost(partitions) => tracing::warn!(?partitions, "lost"),
+            ConsumerOutcome::Assigned(partitions) => {
+                tracing::info!(partitions = %named(&partitions), "partitions assigned")
+            }
+            ConsumerOutcome::Revoked(partitions) => {
+                tracing::info!(partitions = %named(&partitions), "partitions revoked")
+            }
+            ConsumerOutcome::Lost(partitions) => {
+                tracing::warn!(partitions = %named(&partitions), "partitions lost")
+            }
             _ => {}
         }
     }
@@ -338,7 +354,7 @@ async fn next_poll(
 /// A few partitions by name, many by number.
 fn named(partitions: &[TopicPartition]) -> String {
     match partitions {
-        [] => "nothing".to_owned(),
+        [] => "no partitions".to_owned(),
         few if few.len() <= 8 => few.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "),
         many => counted(many.len(), "partition"),
     }
@@ -352,10 +368,10 @@ fn on_error(error: &ConsumerError) -> Result<(), Failure> {
             Ok(())
         }
         ConsumerError::NoOffset(_) | ConsumerError::OffsetOutOfRange(..) => {
-            Err(failure("say where to begin, for example with --from-beginning"))
+            Err(failure("choose a start position, for example with --from-beginning"))
         }
-        ConsumerError::Damaged(..) => Err(failure("look at the log with `klamm log dump`")),
-        ConsumerError::Unsupported(_) => Err(failure("use a newer broker")),
+        ConsumerError::Damaged(..) => Err(failure("inspect the log with `klamm log dump`")),
+        ConsumerError::Unsupported(_) => Err(failure("upgrade the brokers")),
         ConsumerError::Group(_) | ConsumerError::Partition(..) => {
             Err(Failure::new(Exit::Failure, "cannot consume", error))
         }
@@ -376,7 +392,7 @@ async fn close(client: &mut Client<Reader>) {
         }
     };
     if tokio::time::timeout(CLOSE_MAX, closed).await.is_err() {
-        tracing::warn!("the group did not answer the farewell");
+        tracing::warn!("the coordinator did not respond to the request to leave the group");
     }
 }
 
@@ -400,7 +416,7 @@ mod tests {
         assert_eq!(missing(standing(true, &[(0, Some(5)), (1, None), (2, Some(9))])), None);
         assert_eq!(
             missing(standing(true, &[(0, Some(4)), (2, Some(7))])).as_deref(),
-            Some("t-0 is at 4 of 5")
+            Some("t-0 is at offset 4 of 5")
         );
         assert!(missing(standing(true, &[(0, None)])).is_some(), "it may have a record");
         assert_eq!(missing(standing(true, &[(2, Some(7))])), None, "others have the rest");

@@ -11,13 +11,13 @@ pub const GENERAL: &str = "General options";
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = GENERAL)]
 pub struct GlobalOptions {
-    /// Tables or JSON for scripts
+    /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     pub output: Output,
     /// When to use colour
     #[arg(long, global = true, value_enum, default_value_t = Color::Auto)]
     pub color: Color,
-    /// Says more on stderr: -v what happens, -vv details, -vvv everything
+    /// Log more to stderr: -v for events, -vv for details, -vvv for everything
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
 }
@@ -27,7 +27,7 @@ pub struct GlobalOptions {
 pub enum Output {
     /// Aligned columns.
     Table,
-    /// One JSON value, or one per line where results keep coming.
+    /// One JSON value, or one per line for streaming results.
     Json,
 }
 

@@ -6,11 +6,11 @@ use std::process::ExitCode;
 /// Shown at the end of `klamm --help`; the table of record for scripts.
 pub const EXIT_CODES: &str = "\
 Exit codes:
-  0  it worked
-  1  it failed; stderr says what, why and the next step
-  2  the command line, a configuration file or a history is wrong
+  0  success
+  1  failure; stderr gives the cause and the next step
+  2  invalid command line, configuration file or history
   3  a check found a violation (sim, jepsen, lab, cluster safe-to-stop)
-  4  no broker could be reached in time; trying again may help
+  4  no broker was reachable within the timeout; a retry may help
   130  interrupted";
 
 /// What the process tells its caller.

@@ -175,7 +175,7 @@ pub fn share_lag(admin: &mut AdminSession, group: &Str) -> Result<GroupLag, Fail
 }
 
 fn unknown(group: &Str) -> Failure {
-    Failure::new(Exit::Failure, format!("cannot describe group {group}"), "there is no such group")
+    Failure::new(Exit::Failure, format!("cannot describe group {group}"), "the group does not exist")
         .next("see `klamm group list`")
 }
 
@@ -288,7 +288,11 @@ pub fn select_partitions(
         if let Some((topic, indexes)) = choice.split_once(':') {
             for index in indexes.split(',') {
                 let partition = index.parse().map_err(|_| {
-                    Failure::new(Exit::Usage, format!("`{choice}` names no partitions"), "write topic:0,1,2")
+                    Failure::new(
+                        Exit::Usage,
+                        format!("invalid partition list `{choice}`"),
+                        "expected TOPIC:0,1,2",
+                    )
                 })?;
                 selected.insert(TopicPartition { topic: topic.into(), partition });
             }
@@ -296,7 +300,7 @@ pub fn select_partitions(
         }
         let name: Str = choice.as_str().into();
         let (topics, failure) =
-            split("cannot look at the topic", admin.describe_topics(Some(vec![name]))?, Str::to_string);
+            split("cannot describe the topic", admin.describe_topics(Some(vec![name]))?, Str::to_string);
         if let Some(failure) = failure {
             return Err(failure.next(match admin.similar_topic(choice) {
                 Some(meant) => format!("did you mean {meant}?"),
@@ -352,14 +356,14 @@ pub fn plan(
     // -1 is where a share group has not begun yet.
     let current = |name| current.get(name).copied().filter(|offset| *offset >= 0);
     if let (ResetTo::Shift(_), Some(name)) = (to, selected.iter().find(|name| current(name).is_none())) {
-        let why = "the group has committed no offset there";
-        return Err(Failure::new(Exit::Failure, format!("cannot shift {name}"), why)
-            .next("say where to begin, for example at the first record"));
+        let why = "the group has no committed offset for this partition";
+        return Err(Failure::new(Exit::Failure, format!("cannot shift the offset of {name}"), why)
+            .next("reset to an absolute position instead, such as the earliest offset"));
     }
     let mut listed = |timestamp: i64| {
         let asked = selected.iter().map(|name| (name.clone(), timestamp)).collect();
         let (offsets, failure) =
-            split("cannot look offsets up", admin.list_offsets(asked)?, ToString::to_string);
+            split("cannot look up offsets", admin.list_offsets(asked)?, ToString::to_string);
         failure.map_or(Ok(offsets), Err)
     };
     let (starts, ends) = (listed(-2)?, listed(-1)?);
@@ -379,7 +383,9 @@ pub fn plan(
             ResetTo::Timestamp(_) => match by_time[name].offset {
                 offset if offset >= 0 => offset,
                 _ => {
-                    plan.notes.push(format!("{name} has no record since then; the group will be at its end"));
+                    plan.notes.push(format!(
+                        "{name} has no record at or after that time; using the log end offset"
+                    ));
                     end
                 }
             },
@@ -390,7 +396,9 @@ pub fn plan(
         };
         let nearest = wanted.clamp(start, end);
         if nearest != wanted {
-            plan.notes.push(format!("{name} has offsets from {start} to {end}; {wanted} becomes {nearest}"));
+            plan.notes.push(format!(
+                "{name} has offsets from {start} to {end}; using {nearest} instead of {wanted}"
+            ));
         }
         plan.offsets.insert(name.clone(), nearest);
     }

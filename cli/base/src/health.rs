@@ -153,8 +153,8 @@ impl Ills {
                 said.push(format!("{count} {what}"));
             }
         };
-        ill(self.without_leader, "without leader");
-        ill(self.under_replicated, "with replicas out of sync");
+        ill(self.without_leader, "without a leader");
+        ill(self.under_replicated, "under-replicated");
         ill(self.not_preferred, "not led by the preferred replica");
         if said.len() == 1 {
             said.push("all in sync".to_owned());
@@ -186,7 +186,7 @@ mod tests {
         let (loads, ills) = sum(&topic(vec![partition(Some(2), &[2, 3]), partition(None, &[])]));
         assert_eq!(
             ills.words(),
-            "2 partitions, 1 without leader, 2 with replicas out of sync, 1 not led by the preferred replica"
+            "2 partitions, 1 without a leader, 2 under-replicated, 1 not led by the preferred replica"
         );
         assert_eq!(loads[&1], Load { leads: 0, replicas: 2, in_sync: 0 });
     }

@@ -114,7 +114,7 @@ pub(crate) fn check(options: &Options, features: Features) -> Result<Vec<Unused>
         }
     }
     if !refused.is_empty() {
-        return Err(Failure::new(Exit::Usage, "cannot honour the Java options", refused.join(", ")));
+        return Err(Failure::new(Exit::Usage, "cannot apply the Java options", refused.join(", ")));
     }
     unused.extend(
         options.others().iter().map(|(variable, option)| Unused { variable, option: option.clone() }),

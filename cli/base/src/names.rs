@@ -17,7 +17,8 @@ pub(crate) fn check(name: &Str) -> Result<(), Failure> {
         return Ok(());
     }
     let what = format!("a name of {} bytes is too long", name.len());
-    let why = format!("a topic's name has at most 249 characters, any other at most {BYTES_MAX} bytes");
+    let why =
+        format!("a topic name has at most 249 characters, and other names have at most {BYTES_MAX} bytes");
     Err(Failure::new(Exit::Usage, what, why))
 }
 

@@ -71,8 +71,8 @@ impl Tally {
             let failure = Failure::new(Exit::Failure, "the transaction was not committed", why);
             return Err(match maybe_committed {
                 true => failure
-                    .next("it may be committed all the same: look with `klamm consume --read-committed`"),
-                false => failure.next("nothing of it shows to readers of committed records"),
+                    .next("it may still have been committed; check with `klamm consume --read-committed`"),
+                false => failure.next("its records are not visible to read_committed consumers"),
             });
         }
         let Some(error) = self.first_error else { return Ok(()) };
@@ -83,9 +83,11 @@ impl Tally {
         };
         let failure = Failure::new(exit, what, error);
         Err(match (error, self.maybe_written) {
-            (SendError::NoMetadata(_), _) => failure.next("is the broker running, and is the topic there?"),
+            (SendError::NoMetadata(_), _) => {
+                failure.next("check that the broker is running and the topic exists")
+            }
             (_, 0) => failure,
-            (_, count) => failure.next(format!("{count} of them may be in the log all the same")),
+            (_, count) => failure.next(format!("{count} of them may still be in the log")),
         })
     }
 }
@@ -196,7 +198,7 @@ fn read_line(input: &mut impl BufRead, bytes_max: u64) -> io::Result<Option<Vec<
             line.pop();
         }
     } else if line.len() as u64 > bytes_max {
-        let why = format!("a line is longer than {bytes_max} bytes, more than a broker takes at once");
+        let why = format!("a line is longer than {bytes_max} bytes, the maximum size of a request");
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     Ok(Some(line))
@@ -262,7 +264,7 @@ impl Feed {
                         }
                         Ok(None) => {}
                         Err(why) => {
-                            let what = format!("line {} is no record", self.next + 1);
+                            let what = format!("cannot parse line {}", self.next + 1);
                             return Some(Failure::new(Exit::Failure, what, why));
                         }
                     },
@@ -329,7 +331,7 @@ pub fn split_key(line: Vec<u8>, separator: &str) -> Result<(Bytes, Bytes), Strin
     let at = line.windows(wanted.len()).position(|window| window == wanted);
     match at {
         Some(at) => Ok((line.slice(..at), line.slice(at + wanted.len()..))),
-        None => Err(format!("there is no key separator `{separator}` in it")),
+        None => Err(format!("it does not contain the key separator `{separator}`")),
     }
 }
 

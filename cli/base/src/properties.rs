@@ -48,7 +48,7 @@ impl Properties {
         parse(&text::read(file)?).map_err(|Malformed { line }| {
             let why = format!("line {line}: `\\u` is not followed by four hexadecimal digits");
             Failure::new(Exit::Usage, format!("cannot use {}", file.display()), why)
-                .next("a backslash itself is written `\\\\`")
+                .next("write a literal backslash as `\\\\`")
         })
     }
 
@@ -95,7 +95,7 @@ impl Properties {
     /// # Errors
     /// It is neither true nor false.
     pub fn boolean(&self, key: &str) -> Result<Option<bool>, Failure> {
-        self.typed(key, "neither true nor false", parse_boolean)
+        self.typed(key, "not true or false", parse_boolean)
     }
 
     /// A whole number.
@@ -103,7 +103,7 @@ impl Properties {
     /// # Errors
     /// It is none.
     pub fn number(&self, key: &str) -> Result<Option<i64>, Failure> {
-        self.typed(key, "not a whole number", |text| text.parse().ok())
+        self.typed(key, "not an integer", |text| text.parse().ok())
     }
 
     fn typed<T>(&self, key: &str, wrong: &str, read: fn(&str) -> Option<T>) -> Result<Option<T>, Failure> {
@@ -122,7 +122,7 @@ impl Properties {
 pub fn parse_setting(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().into(), value.trim().into())),
-        _ => Err("it must be NAME=VALUE".into()),
+        _ => Err("expected NAME=VALUE".into()),
     }
 }
 

@@ -43,7 +43,13 @@ pub async fn next(client: &mut Client<ShareConsumer>) -> Result<ShareOutcome, Fa
                 return Err(Failure::new(Exit::Failure, "cannot consume", error));
             }
             Some(outcome) => return Ok(outcome),
-            None => return Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended")),
+            None => {
+                return Err(Failure::new(
+                    Exit::Failure,
+                    "cannot consume",
+                    "the consumer stopped unexpectedly",
+                ));
+            }
         }
     }
 }
@@ -66,6 +72,6 @@ pub async fn close(client: &mut Client<ShareConsumer>, mut heard: impl FnMut(&Sh
         }
     };
     if tokio::time::timeout(FAREWELL, closed).await.is_err() {
-        tracing::warn!("the group did not answer the farewell");
+        tracing::warn!("the coordinator did not respond to the request to leave the group");
     }
 }

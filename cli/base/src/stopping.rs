@@ -58,7 +58,7 @@ impl StopRequest {
     /// A signal has arrived.
     pub fn outcome(&self) -> Result<(), Failure> {
         match self.is_requested() {
-            true => Err(Failure::new(Exit::Interrupted, "stopped", "interrupted before the end")),
+            true => Err(Failure::new(Exit::Interrupted, "stopped", "interrupted before completion")),
             false => Ok(()),
         }
     }

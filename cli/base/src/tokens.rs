@@ -42,7 +42,7 @@ impl Tokens {
         if let Some(bearer) = self.0.get() {
             return Ok(Arc::clone(bearer));
         }
-        let wrong = |error: ConfigError| Failure::new(Exit::Usage, "cannot log in", error);
+        let wrong = |error: ConfigError| Failure::new(Exit::Usage, "authentication failed", error);
         let source = TokenSource::read(&get, module).map_err(wrong)?;
         let options = TokenOptions::read_for_client(&get, module).map_err(wrong)?;
         Ok(Arc::clone(self.0.get_or_init(|| Arc::new(Bearer::with_options(source, options)))))

@@ -18,7 +18,7 @@ pub struct NewUser {
 }
 
 fn wrong(why: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Usage, "this is no user", why)
+    Failure::new(Exit::Usage, "invalid SCRAM credential", why)
 }
 
 impl NewUser {
@@ -55,7 +55,7 @@ impl NewUser {
     ///
     /// Kafka: `ScramParser`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let example = "it reads SCRAM-SHA-256=[name=alice,password=alice-secret]";
+        let example = "expected SCRAM-SHA-256=[name=alice,password=alice-secret]";
         let (scram, rest) = text.trim().split_once('=').ok_or_else(|| wrong(example))?;
         let scram = Scram::parse(scram)
             .ok_or_else(|| wrong(format!("{scram} is neither SCRAM-SHA-256 nor SCRAM-SHA-512")))?;
@@ -71,7 +71,7 @@ impl NewUser {
                 let iterations = check(&name, iterations)?;
                 Self { name: name.as_str().into(), scram, iterations, salt, salted }
             }
-            (None, Some(_), None) => return Err(wrong("`salt` is missing, which `saltedpassword` needs")),
+            (None, Some(_), None) => return Err(wrong("`saltedpassword` requires `salt`")),
             (None, None, _) => return Err(wrong("`password` is missing")),
         };
         parts.end()?;
@@ -87,7 +87,7 @@ impl NewUser {
     pub fn of_config(name: &str, scram: Scram, text: &str) -> Result<Self, Failure> {
         let (before, password) = text
             .split_once("password=")
-            .ok_or_else(|| wrong(format!("it reads {}=[iterations=8192,password=...]", scram.name())))?;
+            .ok_or_else(|| wrong(format!("expected {}=[iterations=8192,password=...]", scram.name())))?;
         let mut parts = match before.trim_end_matches(',') {
             "" => Parts(Vec::new()),
             before => Parts::read(before)?,
@@ -117,7 +117,7 @@ fn check(name: &str, iterations: Option<u32>) -> Result<u32, Failure> {
     let iterations = iterations.unwrap_or(ITERATIONS_DEFAULT);
     if !ITERATIONS.contains(&iterations) {
         let (low, high) = (ITERATIONS.start(), ITERATIONS.end());
-        return Err(wrong(format!("`iterations` is {iterations}, and has to lie between {low} and {high}")));
+        return Err(wrong(format!("`iterations` is {iterations}, but must be between {low} and {high}")));
     }
     Ok(iterations)
 }
@@ -128,7 +128,8 @@ struct Parts(Vec<(String, String)>);
 impl Parts {
     fn read(text: &str) -> Result<Self, Failure> {
         let part = |part: &str| {
-            let (key, value) = part.split_once('=').ok_or_else(|| wrong("a part does not read KEY=VALUE"))?;
+            let (key, value) =
+                part.split_once('=').ok_or_else(|| wrong("each part must have the form KEY=VALUE"))?;
             let bare = value.strip_prefix('"').and_then(|value| value.strip_suffix('"'));
             Ok((key.trim().to_lowercase(), bare.unwrap_or(value).to_owned()))
         };
@@ -143,20 +144,21 @@ impl Parts {
     fn iterations(&mut self) -> Result<Option<u32>, Failure> {
         // Kafka's tool takes -1 for its default.
         let text = self.take("iterations").filter(|text| text != "-1");
-        let number = text.map(|text| text.parse().map_err(|_| wrong("`iterations` is no whole number")));
+        let number = text.map(|text| text.parse().map_err(|_| wrong("`iterations` is not an integer")));
         number.transpose()
     }
 
     fn bytes(&mut self, key: &str) -> Result<Option<Secret>, Failure> {
-        let decoded =
-            self.take(key).map(|text| decode(&text).ok_or_else(|| wrong(format!("`{key}` is no base64"))));
+        let decoded = self
+            .take(key)
+            .map(|text| decode(&text).ok_or_else(|| wrong(format!("`{key}` is not valid base64"))));
         decoded.transpose()
     }
 
     fn end(self) -> Result<(), Failure> {
         match self.0.first() {
             None => Ok(()),
-            Some((key, _)) => Err(wrong(format!("`{key}` means nothing here, or stands there twice"))),
+            Some((key, _)) => Err(wrong(format!("`{key}` is unknown or repeated"))),
         }
     }
 }

@@ -40,8 +40,8 @@ where
 /// Nobody is let in with the same password later: whoever is refused does not wait.
 pub(crate) fn refused_login(peer: &Peer) -> Option<Failure> {
     let why = peer.refusal.as_ref()?;
-    let next = "see sasl.mechanism and sasl.jaas.config in the file of --command-config";
-    Some(Failure::new(Exit::Failure, format!("cannot log in at {}", peer.node), why).next(next))
+    let next = "check sasl.mechanism and sasl.jaas.config in the --command-config file";
+    Some(Failure::new(Exit::Failure, format!("authentication failed at {}", peer.node), why).next(next))
 }
 
 /// Ends the process, whatever its other threads wait for.
@@ -76,7 +76,7 @@ impl Watch {
                     waiting.insert("waiting for the other members of the group".to_owned());
                 }
                 (None, Some(_)) if is_silent => {
-                    waiting.insert(format!("waiting for an answer of {}", peer.node));
+                    waiting.insert(format!("waiting for a response from {}", peer.node));
                 }
                 _ => {}
             }
@@ -104,17 +104,17 @@ mod tests {
         let first = [
             peer(1, 1, None, fetch(7)),
             peer(2, 1, None, fetch(8)),
-            peer(3, 4, Some("nobody listens there"), None),
-            peer(4, 1, Some("nobody listens there"), None),
+            peer(3, 4, Some("connection refused"), None),
+            peer(4, 1, Some("connection refused"), None),
         ];
-        assert_eq!(watch.look(&first), ["waiting for b:3: nobody listens there"]);
+        assert_eq!(watch.look(&first), ["waiting for b:3: connection refused"]);
         let second = [
             peer(1, 1, None, fetch(9)),
             peer(2, 1, None, fetch(8)),
-            peer(3, 5, Some("nobody listens there"), None),
-            peer(4, 1, Some("nobody listens there"), None),
+            peer(3, 5, Some("connection refused"), None),
+            peer(4, 1, Some("connection refused"), None),
         ];
-        assert_eq!(watch.look(&second), ["waiting for an answer of b:2"]);
+        assert_eq!(watch.look(&second), ["waiting for a response from b:2"]);
         // Neither is told again, and the first one has answered meanwhile.
         let third = [peer(1, 1, None, fetch(10)), peer(2, 1, None, fetch(8)), second[2].clone()];
         assert_eq!(watch.look(&third), Vec::<String>::new());

@@ -18,8 +18,8 @@ pub fn now_ms() -> i64 {
 pub fn parse_time(text: &str) -> Result<i64, String> {
     let wrong = || {
         format!(
-            "`{text}` is no time; write 1700000000000, 2026-01-31T12:00:00Z (or +01:00 for a zone), or an age like 90s, \
-             10m, 2h, 1d"
+            "invalid time `{text}`; expected 1700000000000, 2026-01-31T12:00:00Z (or an offset like \
+                 +01:00), or an age like 90s, 10m, 2h, 1d"
         )
     };
     if let Ok(ms) = text.parse::<i64>() {

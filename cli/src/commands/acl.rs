@@ -26,31 +26,32 @@ pub struct AclCommand {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Lists rules
+    /// Lists ACLs
     List {
-        /// Only rules that concern this: topic:NAME, group:ID, transactional-id:ID, cluster
+        /// Only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID, cluster
         #[arg(value_parser = parse_resource)]
         resource: Option<Resource>,
-        /// Only rules for this user
+        /// Only ACLs that apply to this principal
         #[arg(long, value_name = "USER", value_parser = parse_principal)]
         principal: Option<Principal>,
     },
-    /// Makes a rule
+    /// Adds ACLs
     Add(Rule),
-    /// Takes a rule back
+    /// Removes ACLs
     Remove(Rule),
-    /// Says whether somebody may do something, and which rule decides
+    /// Shows whether an operation is authorized, and which ACL decides it
+    #[command(visible_alias = "explain")]
     Why {
-        /// Who, as in User:alice
+        /// The principal, such as User:alice
         #[arg(value_parser = parse_principal)]
         principal: Principal,
-        /// What, as in write
+        /// The operation, such as write
         #[arg(value_parser = parse_operation)]
         operation: Operation,
-        /// With what: topic:NAME, group:ID, transactional-id:ID, cluster
+        /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster
         #[arg(value_parser = parse_resource)]
         resource: Resource,
-        /// Where from
+        /// The client's IP address
         #[arg(long, default_value = "127.0.0.1", value_name = "ADDRESS")]
         host: String,
     },
@@ -58,21 +59,21 @@ enum Action {
 
 #[derive(Debug, Args)]
 struct Rule {
-    /// Whether it allows or denies
+    /// Whether the ACL allows or denies access
     verb: Verb,
-    /// Who, as in User:alice; User:* is everybody
+    /// The principal, such as User:alice; User:* matches all users
     #[arg(value_parser = parse_principal)]
     principal: Principal,
-    /// What, as in read,write; all is everything
+    /// The operations, such as read,write or all
     #[arg(value_parser = parse_operations)]
     operations: Operations,
-    /// With what: topic:NAME, group:ID, transactional-id:ID, cluster; * is every name
+    /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster; the name * matches all
     #[arg(value_parser = parse_resource)]
     resource: Resource,
-    /// The name is the beginning of names
+    /// Match the resource name as a prefix
     #[arg(long)]
     prefixed: bool,
-    /// Only from there
+    /// Apply only to clients with this IP address
     #[arg(long, default_value = "*", value_name = "ADDRESS")]
     host: String,
 }
@@ -120,8 +121,8 @@ impl AclCommand {
                 let mut admin = AdminSession::open(&self.cluster)?;
                 let removed = told(admin.delete_acls(filters)?)?;
                 if removed.is_empty() {
-                    let next = "see the rules with `klamm acl list`";
-                    let failure = Failure::new(Exit::Failure, "nothing is removed", "there is no such rule");
+                    let next = "see `klamm acl list`";
+                    let failure = Failure::new(Exit::Failure, "cannot remove the ACL", "no ACL matches");
                     return Err(failure.next(next));
                 }
                 say(context, "removed", &removed);
@@ -152,8 +153,9 @@ fn say(context: &Context, done: &str, acls: &[Acl]) {
     if context.is_json() {
         return print_json(&json!({ done: acls.iter().map(as_json).collect::<Value>() }));
     }
+    let verb = if done == "added" { "Added" } else { "Removed" };
     for acl in acls {
-        print_line(&format!("Rule {done}: {acl}."));
+        print_line(&format!("{verb} ACL: {acl}"));
     }
 }
 
@@ -184,7 +186,7 @@ fn list(
         return Ok(());
     }
     let row = |acl: &Acl| {
-        let star = if acl.pattern == PatternType::Prefixed { " and longer" } else { "" };
+        let star = if acl.pattern == PatternType::Prefixed { " (prefixed)" } else { "" };
         let resource = format!("{}:{}{star}", acl.resource_type, acl.name);
         let (permission, operation) = (acl.permission.to_string(), acl.operation.to_string());
         vec![resource, acl.principal.to_string(), acl.host.to_string(), permission, operation]
@@ -211,7 +213,7 @@ fn why(
         }));
         return Ok(());
     }
-    print_line(&format!("{}: {reason}.", if allowed { "Yes" } else { "No" }));
+    print_line(&format!("{}: {reason}.", if allowed { "Allowed" } else { "Denied" }));
     if let Some(next) = next {
         print_line(&format!("To change that: {next}"));
     }

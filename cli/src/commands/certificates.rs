@@ -28,19 +28,19 @@ const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 /// Run again in the same directory, it keeps the authority and makes the certificates anew.
 #[derive(Debug, Args)]
 pub(super) struct Certificates {
-    /// Where the files go, created if missing
+    /// Output directory, created if missing
     #[arg(short, long, value_name = "DIR", default_value = "certificates")]
     directory: PathBuf,
-    /// Names and addresses by which nodes are reached, besides localhost [default: this machine's name]
+    /// Host names and IP addresses of the nodes, in addition to localhost [default: this machine's name]
     #[arg(long, value_name = "HOST,...", value_delimiter = ',')]
     host: Vec<String>,
-    /// Who gets a certificate as a client; brokers know him as `User:NAME`
+    /// Create a client certificate for the principal `User:NAME`
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', default_value = "client")]
     client: Vec<String>,
-    /// How long certificates last
+    /// Validity period in days
     #[arg(long, value_name = "DAYS", default_value_t = 825, value_parser = clap::value_parser!(u16).range(1..))]
     days: u16,
-    /// Opens the PKCS12 stores, for programs that do not read PEM
+    /// Password of the PKCS12 stores, for programs that do not read PEM
     #[arg(long, value_name = "PASSWORD", default_value = "changeit")]
     password: String,
 }
@@ -101,9 +101,8 @@ impl Certificates {
 
     fn params(&self, name: &str, hosts: &[String]) -> Result<CertificateParams, Failure> {
         let mut params = CertificateParams::new(hosts).map_err(|error| {
-            let why =
-                format!("{} has something that is neither a name nor an address: {error}", hosts.join(","));
-            Failure::new(Exit::Usage, "no certificate can be made", why).next("correct --host")
+            let why = format!("{} contains an invalid host name or IP address: {error}", hosts.join(","));
+            Failure::new(Exit::Usage, "cannot create a certificate", why).next("correct --host")
         })?;
         params.distinguished_name = rcgen::DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, name);
@@ -170,17 +169,17 @@ impl Certificates {
 fn check_name(name: &str) -> Result<(), Failure> {
     let is_plain = |letter: char| letter.is_alphanumeric() || "-_.@".contains(letter);
     let why = if name.is_empty() || name.starts_with('.') || !name.chars().all(is_plain) {
-        "it may have letters, digits, and - _ . @"
+        "a name may contain only letters, digits and - _ . @"
     } else if TAKEN.contains(&name.to_lowercase().as_str()) {
-        "another file is called so"
+        "the name is reserved for another file"
     } else {
         return Ok(());
     };
-    Err(Failure::new(Exit::Usage, format!("no client can be called `{name}`"), why).next("correct --client"))
+    Err(Failure::new(Exit::Usage, format!("invalid client name `{name}`"), why).next("correct --client"))
 }
 
 fn unmade(error: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Failure, "no certificate could be made", error)
+    Failure::new(Exit::Failure, "cannot create a certificate", error)
 }
 
 fn wrong(file: &Path, why: impl std::fmt::Display) -> Failure {
@@ -263,7 +262,9 @@ fn tell(context: &Context, directory: &Path, files: &[(String, String)], until: 
         print_line(&format!("# {}, for {whom}", directory.join(format!("{name}.properties")).display()));
         print_line(lines);
     }
-    print_line(&format!("Certificates last until {date}. PKCS12 stores for other programs are beside them."));
+    print_line(&format!(
+        "The certificates are valid until {date}. The directory also has PKCS12 stores for other programs."
+    ));
     print_line(&format!("Try it:  klamm serve --config {}", directory.join("server.properties").display()));
     if let Some((name, _)) = files.get(1) {
         let file = directory.join(format!("{name}.properties"));

@@ -1,5 +1,7 @@
 //! `klamm check`: every order of events in tiny worlds of real nodes.
 
+mod json_names;
+
 use std::fs;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -13,6 +15,7 @@ use klamm_check::{
 use klamm_core::flaw::Flaw;
 use serde_json::json;
 
+use self::json_names::json_name;
 use super::sim::flaw;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -21,37 +24,37 @@ use crate::render::{counted, print_line};
 /// `klamm check` and its options.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A model is a tiny cluster of real nodes, and all that can happen to it: every order in which
-messages arrive, nodes wait in vain, connections break and machines lose their power is tried.
-docs/simulate/verification.md says what the models see, and what they cannot see.
+A model is a very small cluster of real nodes. The checker explores every order of its events:
+message deliveries, timeouts, broken connections and power losses.
+docs/simulate/verification.md describes the models and their limits.
 
-  klamm check                                    the models, with a sentence each
+  klamm check                                    list the models
   klamm check quorum
-  klamm check quorum --flaw vote-not-durable     a historic mistake, and the shortest way to see it
-  klamm check quorum --serve                     walk through the states in a browser
+  klamm check quorum --flaw vote-not-durable     inject a bug and print the shortest counterexample
+  klamm check quorum --serve                     explore the states in a browser
   klamm check producer --flaw no-dedupe-on-retry --scenario found.scenario
   klamm scenario run found.scenario --flaw no-dedupe-on-retry
 
 Exit codes:
-  0  nothing that must not be was found
-  1  something that has to be possible was not reached: the model proves nothing
+  0  no violation was found
+  1  a required state was not reached, so the result is inconclusive
   3  a violation was found")]
 pub struct Check {
-    /// The model; without one, they are listed
+    /// The model to check; omit it to list the models
     name: Option<String>,
-    /// Paths have so many steps at most; all that there are if not given, or a dozen where they do not end
+    /// Maximum number of steps in a path [default: no limit, or the model's own limit if it has infinite paths]
     #[arg(long, value_name = "STEPS")]
     depth: Option<usize>,
-    /// A deliberate mistake in the nodes, by its name
-    #[arg(long, value_name = "SLUG", value_parser = flaw)]
+    /// Inject this bug into the nodes (see `klamm bugs`)
+    #[arg(long, visible_alias = "bug", value_name = "NAME", value_parser = flaw)]
     flaw: Option<Flaw>,
-    /// Writes the path to the violation as a scenario of the simulator, for models with a client
+    /// Write the counterexample as a simulator scenario; only for models with a client
     #[arg(long, value_name = "FILE", requires = "flaw", conflicts_with = "serve")]
     scenario: Option<PathBuf>,
-    /// With more than one, the path to a violation may not be the shortest
+    /// Number of threads; with more than one, the counterexample may not be the shortest
     #[arg(long, default_value_t = 1, value_name = "COUNT")]
     threads: usize,
-    /// Opens the explorer of stateright at this address instead
+    /// Serve the stateright state explorer at this address instead of checking
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, default_missing_value = "127.0.0.1:3000")]
     serve: Option<SocketAddr>,
 }
@@ -68,7 +71,7 @@ impl Check {
         };
         let subject = find(name).ok_or_else(|| {
             let known: Vec<&str> = all().iter().map(|subject| subject.name).collect();
-            let why = format!("there is no such model; there are {}", known.join(", "));
+            let why = format!("unknown model; expected one of {}", known.join(", "));
             Failure::new(Exit::Usage, format!("cannot check {name}"), why)
         })?;
         if self.scenario.is_some() {
@@ -86,7 +89,7 @@ impl Check {
             Failure::new(Exit::Failure, format!("cannot listen on {address}"), error)
                 .next("choose another address with --serve")
         })?;
-        print_line(&format!("{}: http://{address} (Ctrl-C ends it)", subject.name));
+        print_line(&format!("{}: http://{address} (press Ctrl-C to stop)", subject.name));
         serve(subject, self.flaw, address);
         Ok(())
     }
@@ -99,10 +102,7 @@ impl Check {
         let settings = Settings { flaw: self.flaw, depth, threads: self.threads.max(1) };
         let found = check(subject, settings, |progress| {
             let rate = progress.states as f64 / started.elapsed().as_secs_f64().max(0.001);
-            bar.set_message(format!(
-                "{} states, {rate:.0}/s, paths of {} steps",
-                progress.states, progress.depth
-            ));
+            bar.set_message(format!("{} states, {rate:.0}/s, depth {}", progress.states, progress.depth));
             bar.tick();
         });
         bar.finish_and_clear();
@@ -114,13 +114,14 @@ impl Check {
         }
         let Some(violation) = found.violation else {
             if self.scenario.is_some() {
-                return Err(Failure::new(Exit::Failure, NO_SCENARIO, "the model does not find the mistake"));
+                return Err(Failure::new(Exit::Failure, NO_SCENARIO, "the model does not detect this bug"));
             }
             if found.unreached.is_empty() {
                 return Ok(());
             }
             let why = format!("never reached: {}", found.unreached.join(", "));
-            let failure = Failure::new(Exit::Failure, format!("{} proves nothing", subject.name), why);
+            let failure =
+                Failure::new(Exit::Failure, format!("the check of {} is inconclusive", subject.name), why);
             return Err(if self.depth.is_some() {
                 failure.next("allow more steps with --depth")
             } else {
@@ -149,7 +150,7 @@ fn write_scenario(
         .map_err(|error| Failure::new(Exit::Failure, format!("cannot write {}", path.display()), error))?;
     if !context.is_json() {
         print_line(&format!(
-            "the same as a scenario: klamm scenario run {} --flaw {}",
+            "to replay the scenario: klamm scenario run {} --flaw {}",
             path.display(),
             flaw.slug()
         ));
@@ -174,14 +175,17 @@ fn list(context: &Context) {
 
 fn print(subject: &Subject, found: &Found, seconds: f64) {
     if let Some(Violation { property, path, .. }) = &found.violation {
-        print_line(&format!("not true: {property}. It comes to that in {}:\n", counted(path.len(), "step")));
+        print_line(&format!(
+            "Invariant violated: {property}. Counterexample in {}:\n",
+            counted(path.len(), "step")
+        ));
         print_path(path);
         print_line("");
     }
     let progress = found.progress;
-    let extent = if found.is_complete { "all there are" } else { "not all there are" };
+    let extent = if found.is_complete { "exhaustive" } else { "not exhaustive" };
     print_line(&format!(
-        "{}: {} states ({extent}), {} steps tried, paths of up to {}, in {seconds:.1} s ({:.0} states/s)",
+        "{}: {} states ({extent}), {} transitions, maximum depth {}, in {seconds:.1} s ({:.0} states/s)",
         subject.name,
         progress.states,
         progress.steps,
@@ -206,7 +210,7 @@ fn in_json(subject: &Subject, found: &Found, seconds: f64) -> serde_json::Value 
     let line = |line: &Line| json!({ "place": line.place, "what": line.what, "outcome": line.outcome });
     let violation = found.violation.as_ref().map(|violation| {
         let path: Vec<_> = violation.path.iter().map(line).collect();
-        json!({ "property": violation.property, "sentence": violation.sentence, "path": path })
+        json!({ "property": json_name(violation.property), "sentence": violation.sentence, "path": path })
     });
     json!({
         "model": subject.name,
@@ -215,7 +219,7 @@ fn in_json(subject: &Subject, found: &Found, seconds: f64) -> serde_json::Value 
         "depth": found.progress.depth,
         "complete": found.is_complete,
         "seconds": seconds,
-        "unreached": found.unreached,
+        "unreached": found.unreached.iter().copied().map(json_name).collect::<Vec<_>>(),
         "violation": violation,
     })
 }

@@ -15,16 +15,17 @@ use crate::render::print_text;
 /// Prints a script for a shell that completes commands, options, and names of topics, groups, scenarios and flaws.
 #[derive(Debug, Args)]
 pub struct Completion {
-    /// Which shell
+    /// The shell to generate the script for
     shell: Shell,
 }
 
 impl Completion {
     pub(super) fn run(self, _: &Context) -> Outcome {
-        let failure = |why: String| Failure::new(Exit::Failure, "cannot complete lines", why);
+        let failure = |why: String| Failure::new(Exit::Failure, "cannot generate the completion script", why);
         let shells = Shells::builtins();
         let name = self.shell.to_string();
-        let shell = shells.completer(&name).ok_or_else(|| failure(format!("{name} is not known")))?;
+        let shell =
+            shells.completer(&name).ok_or_else(|| failure(format!("the shell {name} is not supported")))?;
         // The script calls this program: by its name if that was enough to find it.
         let called = env::args().next().unwrap_or_else(|| "klamm".to_owned());
         let program = match Path::new(&called).components().count() {

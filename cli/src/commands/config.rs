@@ -23,13 +23,13 @@ pub struct Config {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Shows the settings that somebody chose
+    /// Shows the settings that override the defaults
     Get {
         #[command(flatten)]
         resource: Resource,
         /// Only this setting
         setting: Option<String>,
-        /// Also the defaults
+        /// Also show the default settings
         #[arg(short, long)]
         all: bool,
     },
@@ -41,7 +41,7 @@ enum Action {
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_setting)]
         settings: Vec<(String, String)>,
     },
-    /// Takes settings back
+    /// Resets settings to their defaults
     Unset {
         #[command(flatten)]
         resource: Resource,
@@ -54,9 +54,9 @@ enum Action {
 /// Something that is configured.
 #[derive(Debug, Args)]
 struct Resource {
-    /// What kind of thing
+    /// The resource type
     kind: Kind,
-    /// Its name; for a broker its id, or `default` for all brokers
+    /// The resource name; for a broker, its id or `default` for all brokers
     name: String,
 }
 
@@ -112,7 +112,7 @@ fn get(
     let entries = match described.pop_first() {
         Some((_, Ok(entries))) => entries,
         Some((_, Err(error))) => return Err(Failure::new(Exit::Failure, what(), error)),
-        None => return Err(Failure::new(Exit::Failure, what(), "no answer about it")),
+        None => return Err(Failure::new(Exit::Failure, what(), "the response does not include it")),
     };
     let chosen = |entry: &&ConfigEntry| match setting {
         Some(name) => &*entry.name == name,
@@ -120,8 +120,8 @@ fn get(
     };
     let entries: Vec<&ConfigEntry> = entries.iter().filter(chosen).collect();
     if let (Some(name), true) = (setting, entries.is_empty()) {
-        return Err(Failure::new(Exit::Failure, what(), format!("there is no setting {name}"))
-            .next("see all of them with --all"));
+        return Err(Failure::new(Exit::Failure, what(), format!("unknown setting {name}"))
+            .next("list all settings with --all"));
     }
     if context.is_json() {
         let settings = entries.iter().map(|entry| {

@@ -27,25 +27,26 @@ enum Action {
     List,
     /// Describes a group: members, offsets, lag
     Describe {
-        /// Name of the group
+        /// Group id
         group: String,
     },
-    /// Moves the offsets of a group that has no members
+    /// Resets the offsets of a group that has no active members
+    #[command(visible_alias = "reset-offsets")]
     Reset {
-        /// Name of the group
+        /// Group id
         group: String,
-        /// Topic or topic:0,1,2; may be repeated. Without it, all topics the group has offsets of
+        /// TOPIC or TOPIC:0,1,2; may be repeated [default: all topics with committed offsets]
         #[arg(short = 'T', long = "topic", value_name = "TOPIC[:PARTITIONS]")]
         topics: Vec<String>,
         #[command(flatten)]
         to: To,
-        /// Only show what would be done
+        /// Show the new offsets and change nothing
         #[arg(short = 'n', long)]
         dry_run: bool,
     },
-    /// Deletes groups that have no members
+    /// Deletes groups that have no active members
     Delete {
-        /// Names of groups
+        /// Group ids
         #[arg(required = true)]
         groups: Vec<String>,
     },
@@ -54,19 +55,19 @@ enum Action {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct To {
-    /// To the first record
+    /// Reset to the earliest offset
     #[arg(long)]
     earliest: bool,
-    /// To the end
+    /// Reset to the log end offset
     #[arg(long)]
     latest: bool,
-    /// To this offset, or the nearest that exists
+    /// Reset to this offset, or to the nearest valid one
     #[arg(long, value_name = "OFFSET")]
     offset: Option<i64>,
-    /// By so many records forward, or back if negative
+    /// Shift the offsets by this number; a negative number shifts back
     #[arg(long, value_name = "COUNT", allow_negative_numbers = true)]
     shift: Option<i64>,
-    /// To the first record at least as young: 2026-01-31T12:00:00Z, milliseconds, or an age like 2h
+    /// Reset to the first record at or after this time: 2026-01-31T12:00:00Z, epoch milliseconds, or an age like 2h
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     time: Option<i64>,
 }
@@ -121,7 +122,7 @@ fn list(context: &Context, admin: &mut AdminSession) -> Outcome {
         .map(|group| vec![group.group_id.to_string(), group.state.to_string(), group.group_type.to_string()]);
     print_table(context, &["GROUP", "STATE", "TYPE"], rows.collect());
     if !are_all {
-        say("a broker does not answer: its groups are missing until others look after them");
+        say("a broker did not respond; its groups are not shown until another coordinator takes over");
     }
     Ok(())
 }
@@ -201,14 +202,14 @@ fn reset(
         select_partitions(admin, topics)?
     };
     if selected.is_empty() {
-        let why = "it has no offsets";
-        return Err(Failure::new(Exit::Failure, format!("nothing to move in group {group}"), why)
-            .next("name the topics with --topic"));
+        let why = "it has no committed offsets";
+        return Err(Failure::new(Exit::Failure, format!("nothing to reset in group {group}"), why)
+            .next("specify the topics with --topic"));
     }
     let plan = plan_reset(admin, &place.offsets, &selected, to)?;
     let mut failure = None;
     if !dry_run {
-        let what = format!("cannot move the offsets of group {group}");
+        let what = format!("cannot reset the offsets of group {group}");
         let results = place.change(admin, group, &plan)?;
         failure = split(&what, results, ToString::to_string).1;
     }

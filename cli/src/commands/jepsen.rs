@@ -33,26 +33,26 @@ pub struct Jepsen {
 
 #[derive(Debug, Subcommand)]
 enum JepsenCommand {
-    /// Judges a history: exit code 0 if it is valid, 3 if not, 2 if it cannot be read
+    /// Checks a history; exit code 0 if it is valid, 3 if not, 2 if it cannot be read
     Check(Box<check::Check>),
-    /// Drives producers and consumers against a cluster, writes down what they see, and judges it
+    /// Runs producers and consumers against a cluster, records the history, and checks it
     Run(Box<run::Run>),
-    /// Shows several histories side by side: what was promised, what was lost, and how long nobody was answered
+    /// Compares histories: guarantees, lost records and unavailability
     Compare(Box<compare::Compare>),
-    /// A node of `run --nodes`: `serve` that ends with the process that has started it
+    /// A node of `run --nodes`: like `serve`, but exits with its parent process
     #[command(hide = true)]
     Node(nodes::NodeProcess),
-    /// Says what each anomaly means
+    /// Describes each anomaly
     Anomalies,
-    /// Writes a history in the other notation
+    /// Converts a history between JSON and EDN
     Convert(Convert),
 }
 
 #[derive(Debug, Args)]
 struct Convert {
-    /// The history; - is stdin
+    /// The history file; - for stdin
     file: PathBuf,
-    /// The notation to write
+    /// The output format
     #[arg(long, value_enum)]
     to: Notation,
 }
@@ -61,7 +61,7 @@ struct Convert {
 enum Notation {
     /// One JSON object per line
     Json,
-    /// One of Clojure's maps per line
+    /// One EDN map per line
     Edn,
 }
 
@@ -96,7 +96,7 @@ fn anomalies(context: &Context) {
     for anomaly in Anomaly::all() {
         print_line(&format!("{anomaly}\n    {}", anomaly.meaning()));
         if let Some(why) = anomaly.expected() {
-            print_line(&format!("    no violation by itself: {why}"));
+            print_line(&format!("    allowed by default: {why}"));
         }
     }
 }
@@ -133,7 +133,7 @@ fn open(path: &Path) -> Result<(Box<dyn Read>, Option<u64>), Failure> {
     };
     if path.as_os_str() == "-" {
         if io::stdin().is_terminal() {
-            eprintln!("reading a history from the terminal; Ctrl-D ends it");
+            eprintln!("reading a history from the terminal; press Ctrl-D to finish");
         }
         return Ok((Box::new(io::stdin().lock()), None));
     }

@@ -15,7 +15,7 @@ const WIDTH: usize = 78;
 /// Writes a manual page for every command into a directory, for `man klamm` and `man klamm-topic-create`.
 #[derive(Debug, Args)]
 pub struct Manual {
-    /// Made if it is not there
+    /// Output directory, created if missing
     directory: PathBuf,
 }
 
@@ -31,7 +31,7 @@ impl Manual {
                 .try_for_each(|(name, page)| fs::write(self.directory.join(format!("{name}.1")), page))
         });
         written.map_err(|error| {
-            Failure::new(Exit::Failure, format!("cannot write into {}", self.directory.display()), error)
+            Failure::new(Exit::Failure, format!("cannot write to {}", self.directory.display()), error)
         })
     }
 }

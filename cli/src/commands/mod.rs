@@ -63,31 +63,31 @@ macro_rules! commands {
 }
 
 commands! {
-    /// Starts a broker, or a cluster
+    /// Starts a broker or a local cluster
     Serve(serve::Serve),
     /// Creates, shows, changes and deletes topics
     Topic(topic::Topic),
-    /// Writes the lines of stdin as records
+    /// Produces the lines of stdin as records
     Produce(produce::Produce),
-    /// Prints the records of topics
+    /// Consumes topics and prints their records
     Consume(consume::Consume),
-    /// Shows consumer groups with their lag, moves their offsets, deletes them
+    /// Shows consumer groups and their lag, resets offsets, deletes groups
     Group(group::Group),
     /// Shows and changes settings of topics, brokers and groups
     Config(config::Config),
-    /// Shows and changes who may do what, and says why
+    /// Lists, adds and removes ACLs, and explains authorization decisions
     Acl(acl::AclCommand),
-    /// Shows, adds and removes users that log in by SCRAM
+    /// Lists, adds and removes SCRAM users
     User(user::User),
-    /// Shows and changes how much users, clients and addresses may take
+    /// Shows and changes quotas of users, client ids and IP addresses
     Quota(quota::Quota),
-    /// Shows brokers, topics and groups live
+    /// Shows a live view of brokers, topics and consumer lag
     Top(top::Top),
-    /// Shows the cluster, moves and elects, kills nodes of `serve --nodes`
+    /// Shows cluster health, reassigns partitions, elects leaders, manages nodes
     Cluster(cluster::Cluster),
     /// Saves connection settings under a name
     Profile(profile::Profile),
-    /// Looks into data directories
+    /// Dumps the log files of a data directory
     Log(log::Log),
     /// Formats data directories, shows their ids, and recovers a lost quorum
     Storage(storage::Storage),
@@ -95,87 +95,87 @@ commands! {
     Backup(backup::Backup),
     /// Measures throughput and latency of a broker
     Perf(perf::Perf),
-    /// Kafka's own flags: creates, lists, describes, alters and deletes topics
+    /// Kafka's tool: creates, lists, describes, alters and deletes topics
     KafkaTopics(kafka::KafkaTopics),
-    /// Kafka's own flags: writes the lines of stdin as records
+    /// Kafka's tool: produces the lines of stdin as records
     KafkaConsoleProducer(kafka::KafkaConsoleProducer),
-    /// Kafka's own flags: prints the records of topics
+    /// Kafka's tool: prints the records of topics
     KafkaConsoleConsumer(kafka::KafkaConsoleConsumer),
-    /// Kafka's own flags: prints the records of a topic as a member of a share group
+    /// Kafka's tool: prints the records of a topic as a member of a share group
     KafkaConsoleShareConsumer(kafka::KafkaConsoleShareConsumer),
-    /// Kafka's own flags: lists, describes, resets and deletes consumer groups
+    /// Kafka's tool: lists, describes, resets and deletes consumer groups
     KafkaConsumerGroups(kafka::KafkaConsumerGroups),
-    /// Kafka's own flags: lists, describes, resets and deletes share groups
+    /// Kafka's tool: lists, describes, resets and deletes share groups
     KafkaShareGroups(kafka::KafkaShareGroups),
-    /// Kafka's own flags: lists groups of all types
+    /// Kafka's tool: lists groups of all types
     KafkaGroups(kafka::KafkaGroups),
-    /// Kafka's own flags: describes and alters settings
+    /// Kafka's tool: describes and alters settings
     KafkaConfigs(kafka::KafkaConfigs),
-    /// Kafka's own flags: lists, adds and removes access rules
+    /// Kafka's tool: lists, adds and removes ACLs
     KafkaAcls(kafka::KafkaAcls),
-    /// Kafka's own flags: prints offsets of topics
+    /// Kafka's tool: prints offsets of topics
     KafkaGetOffsets(kafka::KafkaGetOffsets),
-    /// Kafka's own flags: deletes records below offsets
+    /// Kafka's tool: deletes records below offsets
     KafkaDeleteRecords(kafka::KafkaDeleteRecords),
-    /// Kafka's own flags: elects leaders
+    /// Kafka's tool: elects leaders
     KafkaLeaderElection(kafka::KafkaLeaderElection),
-    /// Kafka's own flags: moves partitions to other brokers
+    /// Kafka's tool: reassigns partitions to other brokers
     KafkaReassignPartitions(kafka::KafkaReassignPartitions),
-    /// Kafka's own flags: describes the metadata quorum and changes its voters
+    /// Kafka's tool: describes the metadata quorum and changes its voters
     KafkaMetadataQuorum(kafka::KafkaMetadataQuorum),
-    /// Kafka's own flags: lists and describes transactions, finds those that nobody ends, and aborts them
+    /// Kafka's tool: lists and describes transactions, and finds and aborts hanging ones
     KafkaTransactions(kafka::KafkaTransactions),
-    /// Kafka's own flags: prepares data directories
+    /// Kafka's tool: formats data directories
     KafkaStorage(kafka::KafkaStorage),
-    /// Kafka's own flags: shows the cluster's id and brokers, forgets brokers
+    /// Kafka's tool: shows the cluster's id and brokers, and unregisters brokers
     KafkaCluster(kafka::KafkaCluster),
-    /// Kafka's own flags: shows and changes levels of features
+    /// Kafka's tool: shows and changes feature levels
     KafkaFeatures(kafka::KafkaFeatures),
-    /// Kafka's own flags: lists, describes, resets and deletes groups of Kafka Streams
+    /// Kafka's tool: lists, describes, resets and deletes streams groups
     KafkaStreamsGroups(kafka::KafkaStreamsGroups),
-    /// Kafka's own flags: lets an application of Kafka Streams begin anew
+    /// Kafka's tool: resets a Kafka Streams application
     KafkaStreamsApplicationReset(kafka::KafkaStreamsApplicationReset),
-    /// Kafka's own flags: starts the node that a file describes
+    /// Kafka's tool: starts a node from a server.properties file
     KafkaServerStart(kafka::KafkaServerStart),
-    /// Kafka's own flags: tells the brokers of this machine to stop
+    /// Kafka's tool: stops the brokers on this machine
     KafkaServerStop(kafka::KafkaServerStop),
-    /// Kafka's own flags: shows which requests brokers understand
+    /// Kafka's tool: shows the API versions that brokers support
     KafkaBrokerApiVersions(kafka::KafkaBrokerApiVersions),
-    /// Kafka's own flags: shows how much partitions take on disks
+    /// Kafka's tool: shows the disk usage of log directories
     KafkaLogDirs(kafka::KafkaLogDirs),
-    /// Kafka's own flags: shows what is in data directories
+    /// Kafka's tool: dumps log segments and indexes
     KafkaDumpLog(kafka::KafkaDumpLog),
-    /// Kafka's own flags: measures how fast records are written
+    /// Kafka's tool: measures producer throughput and latency
     KafkaProducerPerfTest(kafka::KafkaProducerPerfTest),
-    /// Kafka's own flags: measures how fast records are read
+    /// Kafka's tool: measures consumer throughput
     KafkaConsumerPerfTest(kafka::KafkaConsumerPerfTest),
-    /// Kafka's own flags: measures how fast a share group reads
+    /// Kafka's tool: measures share consumer throughput
     KafkaShareConsumerPerfTest(kafka::KafkaShareConsumerPerfTest),
-    /// Kafka's own flags: measures how long a record takes from a producer to a consumer
+    /// Kafka's tool: measures end-to-end latency
     KafkaE2eLatency(kafka::KafkaE2eLatency),
-    /// Kafka's own flags: writes numbers and says what became of each, in JSON
+    /// Kafka's tool: produces increasing integers and prints each result as JSON
     KafkaVerifiableProducer(kafka::KafkaVerifiableProducer),
-    /// Kafka's own flags: reads as a member of a group and says what happens, in JSON
+    /// Kafka's tool: consumes in a consumer group and prints each event as JSON
     KafkaVerifiableConsumer(kafka::KafkaVerifiableConsumer),
-    /// Kafka's own flags: reads as a member of a share group and says what happens, in JSON
+    /// Kafka's tool: consumes in a share group and prints each event as JSON
     KafkaVerifiableShareConsumer(kafka::KafkaVerifiableShareConsumer),
-    /// Kafka's own flags: makes, renews, ends and shows delegation tokens
+    /// Kafka's tool: creates, renews, expires and describes delegation tokens
     KafkaDelegationTokens(kafka::KafkaDelegationTokens),
-    /// Kafka's own flags: says which figures clients are asked for
+    /// Kafka's tool: manages client metrics subscriptions
     KafkaClientMetrics(kafka::KafkaClientMetrics),
-    /// Runs simulated brokers under every fault and checks what they promise
+    /// Simulates clusters with injected faults and checks their guarantees
     #[cfg(feature = "laboratory")]
     Sim(sim::Sim),
-    /// Lists historic bugs that can be put back
+    /// Lists historic bugs that can be injected
     #[cfg(feature = "laboratory")]
     Bugs(bugs::Bugs),
-    /// Plays stories in the simulator: lessons, and historic bugs
+    /// Runs scripted scenarios in the simulator: lessons and historic bugs
     #[cfg(feature = "laboratory")]
     Scenario(scenario::ScenarioCommand),
-    /// Tries every order of events in tiny worlds of real nodes
+    /// Model-checks very small clusters by exploring every order of events
     #[cfg(feature = "laboratory")]
     Check(check::Check),
-    /// Judges histories of clients: what was lost, doubled, out of order or seen too early
+    /// Checks client histories for lost, duplicated, reordered and uncommitted records
     #[cfg(feature = "laboratory")]
     Jepsen(jepsen::Jepsen),
     /// Opens a simulated cluster in a browser; tests and grades students' programs

@@ -33,7 +33,7 @@ enum Action {
         /// Name of the profile
         name: String,
     },
-    /// Chooses the profile for commands that name no cluster
+    /// Sets the default profile, for commands that specify no cluster
     Use {
         /// Name of the profile
         #[arg(required_unless_present = "none")]
@@ -81,7 +81,7 @@ impl Profile {
             Action::Use { name, .. } => {
                 profiles.set_default(name.as_deref())?;
                 let text = match &name {
-                    Some(name) => format!("Commands that name no cluster now use profile {name}."),
+                    Some(name) => format!("Commands that specify no cluster now use profile {name}."),
                     None => "No profile is used by default.".to_owned(),
                 };
                 (text, json!({ "default": name }))
@@ -105,7 +105,7 @@ impl Add {
         let refused =
             |why: &str| Failure::new(Exit::Usage, format!("cannot save profile {}", self.name), why);
         if !self.force && profiles.file(&self.name).is_ok() {
-            return Err(refused("it exists already").next("add --force to replace it"));
+            return Err(refused("it already exists").next("add --force to replace it"));
         }
         // Placeholders such as ${env:PASSWORD} are copied as they are, and resolved on each use.
         let copied = self.file.as_deref().map(Properties::parse).transpose()?.unwrap_or_default();
@@ -119,7 +119,7 @@ impl Add {
             pairs.push((key, value));
         }
         let Some((_, servers)) = pairs.iter().find(|(key, _)| key == SERVERS) else {
-            return Err(refused("it names no broker").next("add --bootstrap-server HOST:PORT"));
+            return Err(refused("it has no broker address").next("add --bootstrap-server HOST:PORT"));
         };
         if !pairs.iter().any(|(_, value)| value.contains("${")) {
             ClusterOptions::of(servers).with(ClientProperties::read(None, &pairs)?)?.addresses()?;

@@ -25,17 +25,17 @@ pub struct Quota {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Lists quotas, all of them or those of one
+    /// Lists all quotas, or those of one entity
     List(Whose),
     /// Sets quotas
     Set {
         #[command(flatten)]
         whose: Whose,
-        /// producer_byte_rate, consumer_byte_rate, controller_mutation_rate; for addresses connection_creation_rate
+        /// producer_byte_rate, consumer_byte_rate, controller_mutation_rate; for IP addresses, connection_creation_rate
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_setting)]
         quotas: Vec<(String, String)>,
     },
-    /// Takes quotas back
+    /// Removes quotas
     Unset {
         #[command(flatten)]
         whose: Whose,
@@ -51,20 +51,20 @@ struct Whose {
     /// A user
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// Each user that has none by name
-    #[arg(long, conflicts_with = "user")]
+    /// The default for users without a quota of their own
+    #[arg(long, visible_alias = "default-user", conflicts_with = "user")]
     each_user: bool,
-    /// What clients call themselves
+    /// A client id (`client.id`)
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
-    /// Each client id that has none by name
-    #[arg(long, conflicts_with = "client_id")]
+    /// The default for client ids without a quota of their own
+    #[arg(long, visible_alias = "default-client-id", conflicts_with = "client_id")]
     each_client_id: bool,
-    /// An address
+    /// An IP address
     #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["user", "each_user", "client_id", "each_client_id"])]
     ip: Option<String>,
-    /// Each address that has none by name
-    #[arg(long, conflicts_with_all = ["ip", "user", "each_user", "client_id", "each_client_id"])]
+    /// The default for IP addresses without a quota of their own
+    #[arg(long, visible_alias = "default-ip", conflicts_with_all = ["ip", "user", "each_user", "client_id", "each_client_id"])]
     each_ip: bool,
 }
 
@@ -86,9 +86,8 @@ impl Whose {
     fn needed(&self) -> Result<Entity, Failure> {
         let entity = self.entity();
         if entity == Entity::default() {
-            let why =
-                "--user, --client-id or --ip says whose; --each-user and its like are for everybody else";
-            return Err(Failure::new(Exit::Usage, "nobody is named", why));
+            let why = "use --user, --client-id or --ip, or a default such as --default-user";
+            return Err(Failure::new(Exit::Usage, "no quota entity is specified", why));
         }
         Ok(entity)
     }
@@ -110,7 +109,7 @@ impl Quota {
         let mut unset = changes.iter().filter(|(_, value)| value.is_none());
         if let Some((missing, _)) = unset.find(|(key, _)| !known.contains_key(*key)) {
             let why = format!("{} has no quota {missing}", whom(&entity));
-            return Err(Failure::new(Exit::Failure, "nothing is taken back", why));
+            return Err(Failure::new(Exit::Failure, "cannot remove the quota", why));
         }
         let changed = admin.alter_quotas(entity.clone(), changes)?;
         changed.map_err(|error| Failure::new(Exit::Failure, "cannot change quotas", error))?;
@@ -122,7 +121,7 @@ impl Quota {
 fn parse(quotas: &[(String, String)]) -> Result<BTreeMap<Str, Option<F64>>, Failure> {
     let quota = |(key, value): &(String, String)| {
         let number = value.trim().parse::<f64>().map_err(|_| {
-            Failure::new(Exit::Usage, format!("{key} cannot be set"), format!("`{value}` is no number"))
+            Failure::new(Exit::Usage, format!("{key} cannot be set"), format!("`{value}` is not a number"))
         })?;
         Ok((key.as_str().into(), Some(number.into())))
     };
@@ -159,7 +158,7 @@ fn list(context: &Context, admin: &mut AdminSession, entity: &Entity) -> Outcome
 fn whom(entity: &Entity) -> String {
     let part = |(entity_type, name): (&str, Option<&Str>)| match name {
         Some(name) => format!("{entity_type} {name}"),
-        None => format!("each {entity_type}"),
+        None => format!("default {entity_type}"),
     };
     entity.parts().map(part).collect::<Vec<_>>().join(", ")
 }

@@ -32,17 +32,17 @@ const STATES_MAX: usize = 12;
 /// `klamm scenario` and what stands behind it.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A scenario is a text file: a cluster, its clients, what happens step by step, and what must come
-of it. Those that come with klamm are lessons (how a distributed log behaves) and bugs (a
-historic mistake, put back with --flaw, must be noticed). The language: docs/simulate/scenarios.md.
+A scenario is a text file that describes a cluster, its clients, a sequence of steps and the expected
+result. The built-in scenarios are lessons (how a distributed log behaves) and bug reproductions
+(a historic bug, injected with --flaw, must be detected). See docs/simulate/scenarios.md.
 
   klamm scenario list
   klamm scenario show acks-one
   klamm scenario run acks-one --trace
-  klamm scenario run acks-one --at 0.62s         the world at that time
+  klamm scenario run acks-one --at 0.62s         the cluster state at that time
   klamm scenario run fsync-and-power --flaw ack-before-fsync
   klamm scenario run my.scenario --seed 7
-  klamm scenario run my.scenario --seeds 100 --vary 200ms    a hundred times, never quite the same
+  klamm scenario run my.scenario --seeds 100 --vary 200ms    100 runs with varied timing
 
 Exit codes of run:
   0  no violation; records may have been lost where the settings allow it
@@ -56,11 +56,11 @@ pub struct ScenarioCommand {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Lists the scenarios that come with klamm
+    /// Lists the built-in scenarios
     List,
     /// Prints a scenario
     Show(Show),
-    /// Plays a scenario and holds what comes of it against what it expects
+    /// Runs a scenario and compares the result with its expectations
     Run(Box<Run>),
 }
 
@@ -74,27 +74,27 @@ struct Show {
 struct Run {
     /// The name of a scenario, or a file
     name: String,
-    /// Draws latencies and whatever else the file leaves open; the same seed plays the same run
+    /// Random seed for latencies and other unspecified values; the same seed gives the same run
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// A deliberate mistake in the broker, by its name
-    #[arg(long, value_name = "SLUG", value_parser = flaw)]
+    /// Inject this bug into the broker (see `klamm bugs`)
+    #[arg(long, visible_alias = "bug", value_name = "NAME", value_parser = flaw)]
     flaw: Option<Flaw>,
-    /// Prints what happens, one line each: changes of state, or every input and effect
+    /// Print a trace: state changes, or all inputs and effects
     #[arg(long, value_name = "states|all", num_args = 0..=1, require_equals = true, default_missing_value = "states",
           value_parser = detail)]
     trace: Option<Detail>,
-    /// Writes a page that shows the run into this directory, with the file, its outcome and a trace of everything
+    /// Write an HTML report, the scenario, its result and a full trace to this directory
     #[arg(long, value_name = "DIRECTORY")]
     report: Option<PathBuf>,
-    /// Plays it with so many seeds, from --seed on, and says what became of the records
+    /// Run this many seeds, starting at --seed, and summarize the record counts
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..),
           conflicts_with_all = ["trace", "report", "at", "but", "export"])]
     seeds: Option<u64>,
-    /// Lets a time pass before each step that the seed draws, up to this
+    /// Wait a random time, up to this long, before each step
     #[arg(long, value_name = "TIME", value_parser = time)]
     vary: Option<u64>,
-    /// Skips the final audit's power loss of all nodes, and the second read after it
+    /// Skip the final audit's power loss of all nodes, and the second read after it
     #[arg(long)]
     no_audit_power_loss: bool,
     #[command(flatten)]
@@ -103,8 +103,8 @@ struct Run {
     exports: Exports,
     #[command(flatten)]
     look: Look,
-    /// Leaves out the step in a line of the file, or a strike of a fault as in crash.2, and compares both runs
-    #[arg(long, value_name = "LINE|FAULT.TURN", value_parser = but, help_heading = "Travel",
+    /// Omit the step on this line of the file, or one fault injection such as crash.2, and compare both runs
+    #[arg(long, visible_alias = "omit", value_name = "LINE|FAULT.INDEX", value_parser = but, help_heading = "Debugging",
           conflicts_with_all = ["at", "trace", "report"])]
     but: Option<But>,
 }
@@ -120,12 +120,12 @@ fn but(text: &str) -> Result<But, String> {
     match text.parse() {
         Ok(line) => Ok(But::Line(line)),
         Err(_) if text.contains('.') => strike(text).map(But::Strike),
-        Err(_) => Err("expected the number of a line, or a fault and its turn, as in crash.2".to_owned()),
+        Err(_) => Err("expected a line number, or a fault and its index such as crash.2".to_owned()),
     }
 }
 
 fn time(text: &str) -> Result<u64, String> {
-    nanos(text).ok_or_else(|| "expected a time, as in 200ms or 1.5s".to_owned())
+    nanos(text).ok_or_else(|| "expected a duration, such as 200ms or 1.5s".to_owned())
 }
 
 impl ScenarioCommand {
@@ -186,7 +186,7 @@ fn load(name: &str) -> Result<Scenario, Failure> {
     if !path.is_file() {
         return find(name).map_err(|sentence| {
             Failure::new(Exit::Usage, format!("cannot find {name}"), sentence)
-                .next("klamm scenario list names them; a file is given by its path")
+                .next("see `klamm scenario list`, or specify the path of a file")
         });
     }
     let what = || format!("cannot read {name}");
@@ -240,14 +240,14 @@ impl Run {
             // Nobody has promised that a story comes true.
             (Some(violation), Err(_)) if violation.check == Check::Script => {
                 let why = format!("{}: {}", violation.object, violation.sentence);
-                Err(Failure::new(Exit::Failure, format!("{name} went another way than its file tells"), why)
+                Err(Failure::new(Exit::Failure, format!("{name} deviated from its script"), why)
                     .next("--trace shows what happened instead"))
             }
             (Some(violation), _) => {
                 Err(Failure::new(Exit::Violation, format!("{name} found a violation"), violation))
             }
             (None, Err(sentence)) => {
-                Err(Failure::new(Exit::Failure, format!("{name} did not go as its file expects"), sentence))
+                Err(Failure::new(Exit::Failure, format!("{name} did not have the expected result"), sentence))
             }
             (None, Ok(())) => Ok(()),
         }
@@ -259,7 +259,7 @@ impl Run {
         let unfit =
             wanted.iter().find_map(|wanted| wanted.fits(scenario.machine_count(), Mix::Promise).err());
         if let Some(why) = unfit {
-            return Err(Failure::new(Exit::Usage, "a fault cannot strike in this scenario", why));
+            return Err(Failure::new(Exit::Usage, "a fault cannot be injected in this scenario", why));
         }
         let vary = self.vary.unwrap_or(0);
         let skips_audit_power_loss = self.no_audit_power_loss;
@@ -278,8 +278,8 @@ impl Run {
             }
             But::Line(line) => {
                 let step = scenario.step(line).ok_or_else(|| {
-                    let what = format!("there is no step in line {line} of {}", scenario.name);
-                    Failure::new(Exit::Usage, what, "only steps of the script can be left out")
+                    let what = format!("there is no step on line {line} of {}", scenario.name);
+                    Failure::new(Exit::Usage, what, "only script steps can be omitted")
                         .next(format!("klamm scenario show {} | cat -n", self.name))
                 })?;
                 staging.steps_out.insert(line);

@@ -45,7 +45,7 @@ use crate::text;
 
 /// `klamm sim` and what stands behind it.
 #[derive(Debug, Args)]
-#[command(after_help = "Without a subcommand, a small campaign is run.")]
+#[command(after_help = "Without a subcommand, runs a small campaign.")]
 pub struct Sim {
     // The first field: reading the subcommand takes it away.
     #[command(flatten)]
@@ -60,36 +60,38 @@ enum SimCommand {
     Run(Run),
     /// Runs many seeds on all cores
     Campaign(Campaign),
-    /// Makes one campaign of the files that its shards have left
+    /// Merges the result files of a campaign's shards
     Merge(merge::MergeCommand),
-    /// Measures how many seeds each deliberate mistake needs to be found
+    /// Measures how many seeds are needed to detect each injected bug
     Score(score::ScoreCommand),
-    /// Varies runs that come near to an event, or to a place in the code, until one breaks a promise
+    /// Searches for a violation by varying runs that reach a given event or code location
     Search(search::SearchCommand),
-    /// Finds the smallest run that fails like a given one
+    /// Finds the smallest run that fails in the same way as a given one
     Shrink(shrink::ShrinkCommand),
-    /// Runs a recorded or a shrunk run again and compares
+    /// Replays a recorded or shrunk run and checks that the result is the same
     Replay(Replay),
-    /// Says what a seed stands for, without running it
+    /// Shows the configuration and workload of a seed without running it
     Plan(Plan),
 }
 
 /// What single runs and campaigns have in common.
 #[derive(Clone, Debug, Args)]
 struct HowToRun {
-    /// A deliberate mistake in the broker, by its name
-    #[arg(long, value_name = "SLUG", value_parser = flaw)]
+    /// Inject this bug into the broker (see `klamm bugs`)
+    #[arg(long, visible_alias = "bug", value_name = "NAME", value_parser = flaw)]
     flaw: Option<Flaw>,
-    /// Worlds of one machine, of many, as each seed says, small ones with little in them, or of many with a damaged disk
+    /// Cluster size: one machine, many, any (chosen by the seed), small (with a light workload), or damaged (many, with
+    /// disk corruption)
     #[arg(long, value_name = "one|many|any|small|damaged", default_value = "any", value_parser = size)]
     machines: Size,
-    /// Leaves a fault out; may be given several times. `swarm` leaves out the draw: all others are in every run
+    /// Disable this fault; may be repeated. `swarm` disables the random selection, so that every run has all other
+    /// faults
     #[arg(long, value_name = "FAULT", value_parser = left_out)]
     without: Vec<String>,
-    /// Leaves out all faults but this one; may be given several times
+    /// Enable only this fault; may be repeated
     #[arg(long, value_name = "FAULT", value_parser = fault, conflicts_with = "without")]
     only: Vec<String>,
-    /// Skips the final audit's power loss of all nodes, and the second read after it
+    /// Skip the final audit's power loss of all nodes, and the second read after it
     #[arg(long)]
     no_audit_power_loss: bool,
     #[command(flatten)]
@@ -98,19 +100,19 @@ struct HowToRun {
 
 #[derive(Debug, Args)]
 struct Run {
-    /// The seed: says all there is to say about a run
+    /// The random seed, which determines the whole run
     #[arg(long)]
     seed: u64,
     #[command(flatten)]
     how: HowToRun,
-    /// Prints what happens, one line each: changes of state, or every input and effect
+    /// Print a trace: state changes, or all inputs and effects
     #[arg(long, value_name = "states|all", num_args = 0..=1, require_equals = true, default_missing_value = "states",
           value_parser = detail, conflicts_with_all = ["at", "but"])]
     trace: Option<Detail>,
-    /// Writes a file that `klamm sim replay` runs again
+    /// Write a recording for `klamm sim replay` to this file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["at", "but"])]
     record: Option<PathBuf>,
-    /// Writes a page that shows the run into this directory, with a trace of everything
+    /// Write an HTML report and a full trace to this directory
     #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["at", "but"])]
     report: Option<PathBuf>,
     #[command(flatten)]
@@ -122,43 +124,43 @@ struct Run {
 #[derive(Debug, Args)]
 #[command(after_long_help = names())]
 struct Campaign {
-    /// How many seeds
+    /// Number of seeds
     #[arg(long, default_value_t = 300)]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Threads; all cores if not given
+    /// Number of threads [default: all cores]
     #[arg(long)]
     jobs: Option<usize>,
-    /// Stops after so many failures; after the first if not given, and not at all in a shard
+    /// Stop after this many failures [default: 1, or no limit with --shard]
     #[arg(long, value_name = "COUNT")]
     failures: Option<usize>,
-    /// Runs only a part of the seeds, as in 2/4; klamm sim merge makes one campaign of all parts
+    /// Run only one shard of the seeds, such as 2/4; combine the results with `klamm sim merge`
     #[arg(long, value_name = "NUMBER/COUNT", value_parser = shard)]
     shard: Option<Shard>,
-    /// Goes on with the campaign whose runs are in the report's directory
+    /// Resume the campaign in the report directory
     #[arg(long)]
     resume: bool,
     #[command(flatten)]
     how: HowToRun,
-    /// Where the report goes
+    /// Output directory for the report
     #[arg(long, default_value = "klamm-report", value_name = "DIRECTORY")]
     report: PathBuf,
-    /// Does not look for the smallest run that fails like the first failure
+    /// Do not shrink the first failing run
     #[arg(long)]
     no_shrink: bool,
-    /// Looks for it for so many seconds at most
+    /// Time limit for shrinking, in seconds
     #[arg(long, default_value_t = 30, value_name = "SECONDS")]
     shrink_budget: u64,
 }
 
 #[derive(Debug, Args)]
 struct Replay {
-    /// A file written by `klamm sim run --record` or found beside a campaign's report, or the token of a shrunk run
+    /// A recording from `klamm sim run --record` or from a campaign's report directory, or the token of a shrunk run
     #[arg(value_name = "FILE|TOKEN")]
     what: String,
-    /// Prints what happens, one line each: changes of state, or every input and effect
+    /// Print a trace: state changes, or all inputs and effects
     #[arg(long, value_name = "states|all", num_args = 0..=1, require_equals = true, default_missing_value = "states",
           value_parser = detail, conflicts_with_all = ["at", "but"])]
     trace: Option<Detail>,
@@ -180,7 +182,7 @@ struct Plan {
 pub(super) fn flaw(name: &str) -> Result<Flaw, String> {
     klamm_sim::bugs::find(name).map(|bug| bug.flaw).or_else(|| Flaw::from_slug(name)).ok_or_else(|| {
         let known: Vec<&str> = Flaw::ALL.iter().map(|flaw| flaw.slug()).collect();
-        format!("there is no such flaw; there are {}", known.join(", "))
+        format!("unknown bug; expected one of {}", known.join(", "))
     })
 }
 
@@ -193,7 +195,7 @@ pub(super) fn size(word: &str) -> Result<Size, String> {
 }
 
 fn shard(text: &str) -> Result<Shard, String> {
-    Shard::parse(text).ok_or_else(|| "expected a part and how many there are, as in 2/4".to_owned())
+    Shard::parse(text).ok_or_else(|| "expected a shard number and the shard count, such as 2/4".to_owned())
 }
 
 fn left_out(name: &str) -> Result<String, String> {
@@ -203,7 +205,7 @@ fn left_out(name: &str) -> Result<String, String> {
 fn fault(name: &str) -> Result<String, String> {
     faults::find(name).map(|_| name.to_owned()).ok_or_else(|| {
         let known: Vec<&str> = faults::TABLE.iter().map(|kind| kind.name).collect();
-        format!("there is no such fault; there are {}", known.join(", "))
+        format!("unknown fault; expected one of {}", known.join(", "))
     })
 }
 
@@ -212,7 +214,7 @@ fn names() -> String {
     let list = |names: Vec<&str>| names.join(", ");
     let faults = list(faults::TABLE.iter().map(|kind| kind.name).collect());
     let flaws = list(Flaw::ALL.iter().map(|flaw| flaw.slug()).collect());
-    format!("Faults: {faults}\n\nFlaws: {flaws}")
+    format!("Faults: {faults}\n\nBugs (--flaw): {flaws}")
 }
 
 impl HowToRun {
@@ -344,10 +346,8 @@ impl Replay {
         })?;
         print_outcome(&outcome, &options, context);
         if outcome.digest != digest {
-            let why = format!(
-                "the run ends with digest {} and was recorded with {digest} by version {version}",
-                outcome.digest
-            );
+            let why =
+                format!("the replay has digest {}, but {digest} was recorded by {version}", outcome.digest);
             return Err(Failure::new(Exit::Failure, what(), why).next("use the version that recorded it"));
         }
         verdict(&outcome)
@@ -361,12 +361,12 @@ impl Replay {
         if !Path::new(&self.what).exists() && self.what.contains(':') {
             let read = klamm_sim::shrink::parse(&self.what);
             let (seed, options, digest) = read.map_err(|error| Failure::new(Exit::Usage, what(), error))?;
-            return Ok((seed, options, digest, "that wrote the token".to_owned()));
+            return Ok((seed, options, digest, "the version that wrote the token".to_owned()));
         }
         let text = text::read(Path::new(&self.what))
             .map_err(|failure| Failure { exit: Exit::Failure, ..failure })?;
         let recorded = replay::read(&text).map_err(|error| Failure::new(Exit::Usage, what(), error))?;
-        Ok((recorded.seed, recorded.options, recorded.digest, recorded.version))
+        Ok((recorded.seed, recorded.options, recorded.digest, format!("version {}", recorded.version)))
     }
 }
 
@@ -433,7 +433,7 @@ impl Campaign {
         if report.holds() && interrupted.load(Ordering::Relaxed) {
             let why = format!("{} seeds were run", summary.runs.len());
             Err(Failure::new(Exit::Interrupted, "the campaign was interrupted", why)
-                .next("the same line with --resume goes on"))
+                .next("repeat the command with --resume to continue"))
         } else if report.holds() {
             Ok(())
         } else {
@@ -473,10 +473,12 @@ fn print_report(report: &Report<'_>, directory: Option<&Path>, context: &Context
     ));
     for failure in report.summary.failures.values() {
         print_line(&format!("\nseed {}: {}", failure.seed, failure.violation));
-        print_line(&format!("  again: {}", report.replay_line(failure)));
+        print_line(&format!("  reproduce: {}", report.replay_line(failure)));
     }
     if report.has_failovers() {
-        print_line("\nfrom the end of a leader to the first write that another one acknowledges:");
+        print_line(
+            "\nfailover time (from the loss of a leader to the first write that its successor acknowledges):",
+        );
         print_text(&report.failovers());
     }
     let never = report.never_reached();

@@ -28,8 +28,8 @@ pub struct Storage {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Prepares the data directory of a node. Needed only for the first controllers of a quorum whose voters stand in
-    /// the metadata log: without `controller.quorum.voters`
+    /// Formats the data directories of a node. Required only for the first controllers of a dynamic quorum (without
+    /// `controller.quorum.voters`)
     Format(Format),
     /// Shows the cluster, node and directory ids of a data directory
     Info {
@@ -37,17 +37,17 @@ enum Action {
         #[arg(short, long, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Prints a new id for a cluster or a directory
+    /// Prints a new random id for a cluster or a directory
     RandomUuid,
-    /// Says which levels of features a release has
+    /// Shows the feature levels of a release
     VersionMapping {
-        /// As 3.9 or 4.0-IV3 [default: the newest]
+        /// A release, such as 3.9 or 4.0-IV3 [default: the latest]
         #[arg(short, long, value_name = "VERSION")]
         release_version: Option<String>,
     },
-    /// Says which other levels a level of a feature needs
+    /// Shows the dependencies of a feature level
     FeatureDependencies {
-        /// May be repeated
+        /// A feature level as NAME=LEVEL; may be repeated
         #[arg(short, long, value_name = "FEATURE=LEVEL", value_parser = parse_level, required = true)]
         feature: Vec<(String, i16)>,
     },
@@ -64,10 +64,10 @@ struct Format {
     /// The cluster's id: any text, the same for all nodes [default: `cluster.id` of the file]
     #[arg(short = 't', long, value_name = "ID")]
     cluster_id: Option<String>,
-    /// This controller votes alone when the cluster begins; others are added later
+    /// Make this controller the only initial voter; add others later
     #[arg(short, long, group = "voters")]
     standalone: bool,
-    /// These controllers vote when the cluster begins; each of them is formatted with the same list
+    /// The initial voters; format each of them with the same list
     #[arg(
         short = 'I',
         long,
@@ -76,19 +76,19 @@ struct Format {
         group = "voters"
     )]
     initial_controllers: Vec<String>,
-    /// Who votes is decided elsewhere; this controller may be added later
+    /// Format without initial voters; this controller can be added to the quorum later
     #[arg(short = 'N', long, group = "voters")]
     no_initial_controllers: bool,
-    /// Leave a directory that is formatted already as it is
+    /// Skip directories that are already formatted
     #[arg(short = 'g', long)]
     ignore_formatted: bool,
-    /// The release whose features the cluster begins with, as 3.9 or 4.0-IV3 [default: the newest]
+    /// The release that sets the initial feature levels, such as 3.9 or 4.0-IV3 [default: the latest]
     #[arg(short, long, value_name = "VERSION")]
     release_version: Option<String>,
-    /// A user that can log in by SCRAM from the start, as SCRAM-SHA-256=[name=alice,password=alice-secret]; may be repeated
+    /// Create an initial SCRAM user, such as SCRAM-SHA-256=[name=alice,password=alice-secret]; may be repeated
     #[arg(short = 'S', long, value_name = "MECHANISM=[...]")]
     add_scram: Vec<String>,
-    /// Begin with this level of a feature; may be repeated
+    /// An initial feature level as NAME=LEVEL; may be repeated
     #[arg(short, long, value_name = "FEATURE=LEVEL", value_parser = parse_level)]
     feature: Vec<(String, i16)>,
 }
@@ -176,7 +176,7 @@ impl Format {
         let level = self
             .release_version
             .as_ref()
-            .map(|release| level_of(release).ok_or_else(|| wrong(format!("`{release}` is no release"))));
+            .map(|release| level_of(release).ok_or_else(|| wrong(format!("unknown release `{release}`"))));
         let level = level.transpose()?;
         let changed: Vec<_> =
             self.feature.iter().map(|(name, level)| (name.as_str().into(), *level)).collect();
@@ -187,14 +187,13 @@ impl Format {
         let given = config.cluster_id.clone();
         match self.cluster_id.as_deref().map(str::trim) {
             None => given.ok_or_else(|| {
-                let next = "draw one with `klamm storage random-uuid` and give it to all nodes";
-                Failure::new(Exit::Usage, "cannot format", "the cluster has no id: --cluster-id names it")
-                    .next(next)
+                let next = "generate one with `klamm storage random-uuid`, and use it for all nodes";
+                Failure::new(Exit::Usage, "cannot format", "--cluster-id is missing").next(next)
             }),
             Some("") => Err(Failure::new(Exit::Usage, "cannot format", "--cluster-id is empty")),
             Some(id) => match given.filter(|given| *given.text() != *id) {
                 Some(given) => {
-                    let why = format!("--cluster-id is {id}, and cluster.id in the file is {given}");
+                    let why = format!("--cluster-id is {id}, but cluster.id in the file is {given}");
                     Err(Failure::new(Exit::Usage, "cannot format", why))
                 }
                 None => Ok(id.into()),
@@ -233,8 +232,8 @@ impl Format {
         let mut voters = Vec::new();
         for text in &self.initial_controllers {
             let voter = parse_voter(text).ok_or_else(|| {
-                let why = "it must read id@host:port:directory-id";
-                Failure::new(Exit::Usage, format!("`{text}` is no controller"), why)
+                let why = "expected id@host:port:directory-id";
+                Failure::new(Exit::Usage, format!("invalid controller `{text}`"), why)
             })?;
             voters.push(voter);
         }

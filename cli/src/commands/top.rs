@@ -32,10 +32,10 @@ const LINES: usize = 60;
 pub struct Top {
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// Seconds between two looks
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=3600))]
+    /// Refresh interval in seconds
+    #[arg(long, visible_alias = "interval", value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=3600))]
     every: u32,
-    /// End after so many pictures [default: 1 where the output is no terminal]
+    /// Exit after this many updates [default: 1 if the output is not a terminal]
     #[arg(long, value_name = "COUNT")]
     count: Option<u64>,
 }
@@ -55,7 +55,8 @@ impl Top {
         }
         let _screen =
             Screen::open().map_err(|error| Failure::new(Exit::Failure, "cannot use the terminal", error))?;
-        self.draw(&looks, first, &is_ended).map_err(|error| Failure::new(Exit::Failure, "cannot draw", error))
+        self.draw(&looks, first, &is_ended)
+            .map_err(|error| Failure::new(Exit::Failure, "cannot update the screen", error))
     }
 
     /// One picture after the other, for scripts.
@@ -79,7 +80,7 @@ impl Top {
         let mut moved: Vec<Election> = Vec::new();
         let mut trouble = String::new();
         let mut drawn = 0;
-        paint(&lines(&before, &now, &moved, height()), "looking once more, for rates")?;
+        paint(&lines(&before, &now, &moved, height()), "collecting a second sample for the rates")?;
         while !is_ended.load(Ordering::Relaxed) {
             match looks.try_recv() {
                 Ok(Ok(look)) => {
@@ -98,7 +99,7 @@ impl Top {
                     None => continue,
                 },
             }
-            let foot = if trouble.is_empty() { "q ends" } else { &trouble };
+            let foot = if trouble.is_empty() { "press q to quit" } else { &trouble };
             paint(&lines(&before, &now, &moved, height()), foot)?;
             if self.count.is_some_and(|count| drawn >= count) {
                 break;
@@ -120,9 +121,9 @@ fn watch(mut admin: AdminSession, every: Duration) -> mpsc::Receiver<Looked> {
 }
 
 fn next(looks: &mpsc::Receiver<Looked>) -> Looked {
-    looks
-        .recv()
-        .unwrap_or_else(|_| Err(Failure::new(Exit::Failure, "cannot look", "an internal check failed")))
+    looks.recv().unwrap_or_else(|_| {
+        Err(Failure::new(Exit::Failure, "cannot query the cluster", "an internal check failed"))
+    })
 }
 
 fn as_json(before: &Look, now: &Look) -> Value {

@@ -33,16 +33,16 @@ enum Action {
     Create {
         /// Name of the topic
         name: String,
-        /// Number of partitions; the broker's `num.partitions` if not given
+        /// Number of partitions [default: the broker's `num.partitions`]
         #[arg(short, long, default_value_t = -1, hide_default_value = true)]
         partitions: i32,
-        /// Replicas of each partition; the broker's `default.replication.factor` if not given
+        /// Replication factor [default: the broker's `default.replication.factor`]
         #[arg(short, long, default_value_t = -1, hide_default_value = true)]
         replication_factor: i16,
         /// A setting, for example retention.ms=3600000; may be repeated
         #[arg(short, long = "config", value_name = "NAME=VALUE", value_parser = parse_setting)]
         configs: Vec<(String, String)>,
-        /// Succeed if the topic is there already
+        /// Succeed if the topic already exists
         #[arg(long)]
         if_not_exists: bool,
         /// Only check whether the topic could be created
@@ -51,7 +51,7 @@ enum Action {
     },
     /// Lists topics
     List {
-        /// Also those the cluster keeps for itself
+        /// Also list internal topics
         #[arg(short, long)]
         all: bool,
     },
@@ -60,17 +60,17 @@ enum Action {
         /// Names of topics; all if none is given
         names: Vec<String>,
     },
-    /// Adds partitions, changes settings
+    /// Adds partitions or changes settings
     Alter {
         /// Name of the topic
         name: String,
-        /// New number of partitions; it can only grow
+        /// New number of partitions; it can only increase
         #[arg(short, long)]
         partitions: Option<i32>,
         /// A setting; may be repeated
         #[arg(short, long = "config", value_name = "NAME=VALUE", value_parser = parse_setting)]
         configs: Vec<(String, String)>,
-        /// A setting to be taken back; may be repeated
+        /// Reset this setting to its default; may be repeated
         #[arg(short, long, value_name = "NAME")]
         unset: Vec<String>,
     },
@@ -131,7 +131,7 @@ fn create(
             if context.is_json() {
                 print_json(&json!({"topic": &*name, "created": false}));
             } else {
-                print_line(&format!("Topic {name} is there already."));
+                print_line(&format!("Topic {name} already exists."));
             }
             Ok(())
         }
@@ -154,7 +154,7 @@ fn create(
                     "replication_factor": details.replication_factor,
                 }));
             } else if validate_only {
-                print_line(&format!("Topic {name} could be created."));
+                print_line(&format!("Topic {name} can be created."));
             } else {
                 let partitions = counted(details.partitions, "partition");
                 print_line(&format!("Created topic {name} with {partitions}."));
@@ -223,9 +223,7 @@ fn describe(context: &Context, admin: &mut AdminSession, names: &[String]) -> Ou
         for (name, topic) in internal {
             if names.is_empty() {
                 let partitions = counted(topic.partitions.len(), "partition");
-                print_line(&format!(
-                    "Topic {name}  {partitions}, kept by the cluster for itself; name it to see them"
-                ));
+                print_line(&format!("Topic {name}  {partitions}, internal; describe it by name to see them"));
             } else {
                 print_topic(context, name, topic, &configs, &bounds);
             }
@@ -256,7 +254,7 @@ fn bounds(admin: &mut AdminSession, topics: &BTreeMap<Str, DescribedTopic>) -> R
     }
     if asked.len() < all {
         let silent = counted(all - asked.len(), "partition");
-        say(&format!("{silent} shown without offsets: the broker that leads does not answer"));
+        say(&format!("{silent} shown without offsets: the leader did not respond"));
     }
     Ok(bounds)
 }
@@ -344,9 +342,9 @@ fn alter(
     changes: Vec<ConfigChange>,
 ) -> Outcome {
     if partitions.is_none() && changes.is_empty() {
-        let why = "neither --partitions nor --config nor --unset is given";
+        let why = "none of --partitions, --config and --unset is given";
         return Err(Failure::new(Exit::Usage, format!("nothing to change in topic {name}"), why)
-            .next("name a setting, for example --config retention.ms=3600000"));
+            .next("specify a change, for example --config retention.ms=3600000"));
     }
     // Settings first: they can be taken back, and partitions cannot.
     let has_settings = !changes.is_empty();
@@ -357,7 +355,7 @@ fn alter(
     if let Some(count) = partitions {
         let results = admin.create_partitions([(name.clone(), count)].into())?;
         all_or_failure("cannot add partitions", results).map_err(|failure| match has_settings {
-            true => failure.next("the settings are changed"),
+            true => failure.next("the settings were changed"),
             false => failure,
         })?;
     }

@@ -27,9 +27,9 @@ pub struct User {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Lists users with their mechanisms
+    /// Lists SCRAM users with their mechanisms
     List,
-    /// Adds a user, or gives one another password; it is read from stdin
+    /// Adds a user or changes a password; reads the password from stdin
     Add {
         /// Name of the user
         name: String,
@@ -39,11 +39,11 @@ enum Action {
         /// Read the password from the first line of this file
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
-        /// How often the password is hashed [default: 4096]
+        /// Number of hash iterations [default: 4096]
         #[arg(short, long, value_name = "TIMES")]
         iterations: Option<u32>,
     },
-    /// Removes users: nobody logs in by these names any more
+    /// Removes the SCRAM credentials of users
     Remove {
         /// Names of users
         #[arg(required = true)]
@@ -55,7 +55,7 @@ enum Action {
 }
 
 fn parse_mechanism(text: &str) -> Result<Scram, String> {
-    Scram::parse(text).ok_or_else(|| "it is SCRAM-SHA-256 or SCRAM-SHA-512".into())
+    Scram::parse(text).ok_or_else(|| "expected SCRAM-SHA-256 or SCRAM-SHA-512".into())
 }
 
 impl User {
@@ -105,7 +105,7 @@ fn read_password(name: &str, file: Option<PathBuf>) -> Result<String, Failure> {
             let stdin = std::io::stdin();
             let is_typed = stdin.is_terminal();
             if is_typed {
-                say(&format!("password of {name}:"));
+                say(&format!("password for {name}:"));
                 show_typing(false);
             }
             let mut line = String::new();
@@ -121,7 +121,7 @@ fn read_password(name: &str, file: Option<PathBuf>) -> Result<String, Failure> {
     match password.is_empty() {
         true => {
             let next = format!("for example: echo SECRET | klamm user add {name}");
-            Err(Failure::new(Exit::Usage, what, "there is none").next(next))
+            Err(Failure::new(Exit::Usage, what, "the password is empty").next(next))
         }
         false => Ok(password),
     }
@@ -152,7 +152,7 @@ fn remove(admin: &mut AdminSession, names: &[String], mechanism: Option<Scram>) 
 
 fn list(context: &Context, admin: &mut AdminSession) -> Outcome {
     let (users, failure) =
-        split("cannot show the users", admin.describe_users(Vec::new())?, |name| name.to_string());
+        split("cannot list the users", admin.describe_users(Vec::new())?, |name| name.to_string());
     if context.is_json() {
         let mechanism = |(scram, iterations): &(Scram, u32)| json!({ "mechanism": scram.name(), "iterations": iterations });
         let users = users.iter().map(|(name, mechanisms)| {

@@ -16,21 +16,21 @@ pub(crate) fn page(options: &TableOptions, table: &Table, manifest: &Value) -> S
     let again = |purpose: &str, line: &str| Again { purpose: purpose.to_owned(), line: line.to_owned() };
     let machine = &manifest["machine"];
     let page = Page {
-        title: format!("Random runs find {always} of {} bugs in every search", table.rows.len()),
+        title: format!("Random runs detect {always} of {} bugs in every search", table.rows.len()),
         holds: alarms.is_empty(),
         lead: match alarms.is_empty() {
             true => "No seed failed without a bug.".to_owned(),
-            false => format!("Some seeds fail without a bug, too: {alarms:?}"),
+            false => format!("These seeds also fail without a bug: {}", super::seeds(&alarms)),
         },
         facts: vec![
-            fact("searches for each", options.starts.to_string()),
-            fact("seeds in a search, at most", options.seeds.to_string()),
+            fact("searches per bug", options.starts.to_string()),
+            fact("maximum seeds per search", options.seeds.to_string()),
             fact("machines", options.size.word().to_owned()),
             fact("version", said(&manifest["version"])),
             fact("commit", manifest["commit"].as_str().unwrap_or("unknown").to_owned()),
             fact("measured on", format!("{} cores, {}", machine["cores"], said(&machine["processor"]))),
         ],
-        again: vec![again("The same table again", "klamm bugs table --manifest manifest.json")],
+        again: vec![again("Reproduce this table", "klamm bugs table --manifest manifest.json")],
         seeds_max: options.seeds,
         rows: table.rows.iter().map(|row| self::row(row, options.size)).collect(),
     };

@@ -40,12 +40,12 @@ pub(crate) fn lead(judged: &[Judged]) -> String {
     let one = |it: &Judged| {
         let lost = match (it.account.lost_in_all(), it.account.unread) {
             (0, 0) => "lost nothing".to_owned(),
-            (0, unread) => format!("cannot show {unread}"),
+            (0, unread) => format!("could not read back {unread}"),
             (lost, _) => format!("lost {lost}"),
         };
         let (longest, _) = it.account.away(None);
         let records = counted(it.account.acknowledged, "acknowledged record");
-        format!("{} {lost} of {records}, and was away for {} at most", it.name, time(longest))
+        format!("{} {lost} of {records}, and its longest outage was {}", it.name, time(longest))
     };
     judged.iter().map(one).collect::<Vec<_>>().join("; ") + "."
 }
@@ -56,32 +56,32 @@ pub(crate) fn rows(judged: &[Judged]) -> Vec<Row> {
     let number = |count: u64| said(if count == 0 { "none".to_owned() } else { count.to_string() });
     let row = |name: &str, of: &dyn Fn(&Judged) -> Entry| (name.to_owned(), judged.iter().map(of).collect());
     vec![
-        row("system", &|it| said(it.account.system.clone().unwrap_or_else(|| "not told".to_owned()))),
-        row("acknowledged means", &|it| said(promise(&it.account))),
+        row("system", &|it| said(it.account.system.clone().unwrap_or_else(|| "unknown".to_owned()))),
+        row("acknowledged when", &|it| said(promise(&it.account))),
         row("acknowledged", &|it| number(it.account.acknowledged)),
-        row("refused, or nobody knows", &|it| number(it.account.refused + it.account.unknown)),
+        row("failed or unknown", &|it| number(it.account.refused + it.account.unknown)),
         row("lost", &|it| lost(&it.account)),
         row("acknowledged and unreadable", &|it| Entry {
             is_broken: it.account.unread > 0,
             ..number(it.account.unread)
         }),
-        row("stand there twice", &|it| number(it.account.doubled)),
-        row("other broken promises", &|it| match it.violated().as_slice() {
+        row("duplicated", &|it| number(it.account.doubled)),
+        row("other violations", &|it| match it.violated().as_slice() {
             [] => number(0),
             violated => Entry { text: violated.join(", "), is_broken: true },
         }),
         row("faults", &|it| number(it.account.faults.len() as u64)),
-        row("longest time away", &|it| said(time(it.account.away(None).0))),
-        row("away in all", &|it| {
+        row("longest outage", &|it| said(time(it.account.away(None).0))),
+        row("total outage time", &|it| {
             let (_, all) = it.account.away(None);
             said(format!("{} of {}", time(all), time(it.account.end)))
         }),
-        row("away for each fault, on average", &|it| match i64::try_from(it.account.faults.len()) {
+        row("average outage per fault", &|it| match i64::try_from(it.account.faults.len()) {
             Ok(count @ 1..) => said(time(it.account.away(None).1 / count)),
             _ => said("no fault".to_owned()),
         }),
-        row("processes that ended by themselves", &|it| number(it.account.ended.len() as u64)),
-        row("whole again at the end", &|it| match &it.account.not_recovered {
+        row("unexpected process exits", &|it| number(it.account.ended.len() as u64)),
+        row("fully recovered at the end", &|it| match &it.account.not_recovered {
             None => said("yes".to_owned()),
             Some(lacking) => Entry { text: format!("no: {lacking}"), is_broken: true },
         }),
@@ -91,12 +91,12 @@ pub(crate) fn rows(judged: &[Judged]) -> Vec<Row> {
 fn promise(account: &Account) -> String {
     let promised = &account.circumstances;
     let who = match promised.acks {
-        klamm_jepsen::contract::Acks::All => "every replica in sync has it",
-        klamm_jepsen::contract::Acks::Leader => "the leader has it",
+        klamm_jepsen::contract::Acks::All => "every in-sync replica has the record",
+        klamm_jepsen::contract::Acks::Leader => "the leader has the record",
         klamm_jepsen::contract::Acks::None => return "nothing".to_owned(),
     };
-    let place = if promised.flush == Flush::Synced { "on its disk" } else { "in its memory" };
-    format!("{who} {place}, at least {}", promised.min_insync_replicas)
+    let place = if promised.flush == Flush::Synced { "on disk" } else { "in memory" };
+    format!("{who} {place}, min.insync.replicas={}", promised.min_insync_replicas)
 }
 
 fn lost(account: &Account) -> Entry {
@@ -119,7 +119,11 @@ pub(crate) fn reasons(judged: &[Judged]) -> Vec<String> {
         let forbidden = (it.account.lost > 0).then(|| {
             let promise = it.account.circumstances.promise();
             let lost = records(it.account.lost);
-            format!("{} lost {lost}, and the contract forbids it: nothing has happened that excuses it with {promise}.", it.name)
+            format!(
+                "{} lost {lost}, and the contract forbids it: no fault occurred that allows this loss \
+                 with {promise}.",
+                it.name
+            )
         });
         forbidden.into_iter().chain(allowed).collect::<Vec<_>>()
     };
@@ -186,7 +190,7 @@ pub(crate) fn page(judged: &[Judged], line: String) -> String {
             let times = it.account.faults.iter().filter(|struck| struck.name == *fault).count();
             let (longest, all) = it.account.away(Some(fault));
             let times = counted(times as u64, "time");
-            if all == 0 { times } else { format!("{times}: {} at most, {} in all", time(longest), time(all)) }
+            if all == 0 { times } else { format!("{times}: longest {}, total {}", time(longest), time(all)) }
         };
         (letter(fault), shown(fault), judged.iter().map(entry).collect())
     };
@@ -197,13 +201,13 @@ pub(crate) fn page(judged: &[Judged], line: String) -> String {
         title: format!("{} under faults", names.join(", ")),
         holds: !is_broken,
         verdict: match (is_broken, has_lost) {
-            (true, _) => "✗ a promise is broken",
-            (false, true) => "✓ promises are kept, and acknowledged records were lost",
+            (true, _) => "✗ a guarantee was violated",
+            (false, true) => "✓ no violation, but acknowledged records were lost",
             (false, false) => "✓ nothing was lost",
         }
         .to_owned(),
         lead: lead(judged),
-        again: vec![Again { purpose: "Compare again".to_owned(), line }],
+        again: vec![Again { purpose: "Repeat the comparison".to_owned(), line }],
         sides: judged.iter().map(side).collect(),
         rows: rows(judged),
         reasons: reasons(judged),

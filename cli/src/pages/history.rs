@@ -187,7 +187,7 @@ pub(crate) fn page(
             fact("partitions", counts.keys),
             fact("processes", counts.processes),
         ],
-        again: vec![Again { purpose: "Judge it again".to_owned(), line }],
+        again: vec![Again { purpose: "Repeat the check".to_owned(), line }],
         anomalies: verdict
             .groups
             .iter()

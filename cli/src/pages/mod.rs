@@ -36,3 +36,8 @@ fn strike(decision: &Decision, healed: Nanos) -> Strike {
         text: decision.text.clone(),
     }
 }
+
+/// Seeds, separated by commas.
+fn seeds<'a>(seeds: impl IntoIterator<Item = &'a u64>) -> String {
+    seeds.into_iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
+}

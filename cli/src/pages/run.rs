@@ -145,7 +145,7 @@ fn tail(text: &str) -> String {
     let lines = text.lines().count();
     let skipped = lines.saturating_sub(LINES_MAX);
     let mut tail =
-        if skipped > 0 { format!("({skipped} earlier lines are left out)\n") } else { String::new() };
+        if skipped > 0 { format!("({skipped} earlier lines are omitted)\n") } else { String::new() };
     for line in text.lines().skip(skipped) {
         tail.push_str(line);
         tail.push('\n');

@@ -21,28 +21,25 @@ pub(crate) fn page(options: &ScoreOptions, scores: &[Score], alarms: &BTreeSet<u
         options.seeds, options.campaigns, options.first_seed
     );
     let mut facts = vec![
-        fact("searches for each", options.campaigns.to_string()),
-        fact("runs in a search, at most", options.seeds.to_string()),
-        fact("runs with a mistake", tried.to_string()),
+        fact("searches per bug", options.campaigns.to_string()),
+        fact("maximum runs per search", options.seeds.to_string()),
+        fact("runs with an injected bug", tried.to_string()),
         fact("machines", options.run.size.word().to_owned()),
     ];
     if let Some((ratio, milliseconds)) = median_smaller(scores) {
-        facts.push(fact(
-            "events of the smallest failing run, median",
-            format!("{} times fewer", tenths(ratio)),
-        ));
-        facts.push(fact("time to find it, median", format!("{} s", tenths(milliseconds / 100))));
+        facts.push(fact("median events of a shrunk run", format!("{} times fewer", tenths(ratio))));
+        facts.push(fact("median time to shrink", format!("{} s", tenths(milliseconds / 100))));
     }
     let page = Page {
-        title: format!("{found} of {} deliberate mistakes are found in every search", scores.len()),
+        title: format!("{found} of {} injected bugs are detected in every search", scores.len()),
         holds: alarms.is_empty(),
         lead: if alarms.is_empty() {
-            "No seed failed without a mistake.".to_owned()
+            "No seed failed without a bug.".to_owned()
         } else {
-            format!("Some seeds fail without a mistake, too: {alarms:?}")
+            format!("These seeds also fail without a bug: {}", super::seeds(alarms))
         },
         facts,
-        again: vec![Again { purpose: "Measure again".to_owned(), line }],
+        again: vec![Again { purpose: "Repeat the measurement".to_owned(), line }],
         rows: scores.iter().map(|score| row(score, &machines)).collect(),
     };
     page.page()
@@ -60,7 +57,7 @@ fn row(score: &Score, machines: &str) -> Row {
         checks: checks.collect::<Vec<_>>().join(", "),
         smaller: score.smaller.as_ref().map(|smaller| {
             let seconds = tenths(smaller.milliseconds / 100);
-            format!("{} times in {seconds} s, to {} events", tenths(smaller.ratio_tenths()), smaller.events)
+            format!("{}× in {seconds} s, to {} events", tenths(smaller.ratio_tenths()), smaller.events)
         }),
         again: score
             .first_find()

@@ -38,7 +38,7 @@ pub fn elections(before: &Look, now: &Look) -> Vec<Election> {
 
 impl Election {
     fn words(&self) -> String {
-        let name = |id: Option<BrokerId>| id.map_or_else(|| "nobody".to_owned(), |id| format!("broker {id}"));
+        let name = |id: Option<BrokerId>| id.map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
         let more = match self.count {
             1 => String::new(),
             count => format!(" and {} more", count - 1),
@@ -46,7 +46,12 @@ impl Election {
         // Only the clock: whoever watches knows the day.
         let time = show_time(self.wall_ms);
         let time = time.get(11..19).unwrap_or_default();
-        format!("{time}  {}{more}: {} leads after {}", self.example, name(self.to), name(self.from))
+        format!(
+            "{time}  {}{more}: the leader is now {} (was {})",
+            self.example,
+            name(self.to),
+            name(self.from)
+        )
     }
 }
 
@@ -72,7 +77,7 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
     ];
     let broker = |broker: &klamm_core::client::admin::ClusterBroker| {
         let load = now.loads.get(&broker.id).copied().unwrap_or_default();
-        let state = if broker.is_fenced { "AWAY" } else { "serves" };
+        let state = if broker.is_fenced { "FENCED" } else { "serving" };
         let role = if now.cluster.controller == Some(broker.id) { "controller" } else { "" };
         let in_sync = format!("{}/{}", load.in_sync, load.replicas);
         let address = format!("{}:{}", broker.host, broker.port);
@@ -91,7 +96,11 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
     ));
     lines.push(String::new());
     let groups = groups(before, now, seconds, left);
-    lines.extend(table_lines(false, &["GROUP", "STATE", "MEMBERS", "TO READ", "READ PER SECOND"], groups));
+    lines.extend(table_lines(
+        false,
+        &["GROUP", "STATE", "MEMBERS", "TO READ (LAG)", "READ PER SECOND"],
+        groups,
+    ));
     if !told.is_empty() {
         lines.push(String::new());
         lines.extend(told);

@@ -31,7 +31,7 @@ impl Clock {
             .into_iter()
             .chain(usual)
             .find(|library| library.is_file())
-            .ok_or_else(|| format!("libfaketime is not installed, or not where {VARIABLE} says"))
+            .ok_or_else(|| format!("libfaketime is not installed, or is not at the path in {VARIABLE}"))
     }
 
     /// A clock that is right.

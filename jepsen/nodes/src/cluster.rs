@@ -85,7 +85,7 @@ impl Cluster {
             Some(keep) => (empty(keep)?, None),
             None => {
                 let made = TempDir::with_prefix("klamm-jepsen-");
-                let made = made.map_err(|error| format!("cannot make a temporary directory: {error}"))?;
+                let made = made.map_err(|error| format!("cannot create a temporary directory: {error}"))?;
                 (made.path().to_owned(), Some(made))
             }
         };
@@ -122,7 +122,7 @@ impl Cluster {
             cluster.mounts.clear();
             cluster.nodes.iter_mut().for_each(|node| node.disk = None);
             let faults = Fault::ALL.into_iter().filter(|fault| fault.needs_disk()).collect();
-            let why = format!("the file system that fails on command cannot be mounted: {error}");
+            let why = format!("cannot mount the fault-injecting file system: {error}");
             cluster.lacking.push(Lacking { faults, why });
         }
         if config.clocks
@@ -132,7 +132,7 @@ impl Cluster {
             cluster.lacking.push(Lacking { faults: vec![Fault::Clock], why });
         }
         if cluster.nodes.len() < COPIES {
-            let why = "fewer than three nodes have no copies to spare".to_owned();
+            let why = "it needs at least three nodes, so that intact replicas remain".to_owned();
             cluster.lacking.push(Lacking { faults: vec![Fault::Damage], why });
         }
         cluster.revive()?;
@@ -242,7 +242,7 @@ impl Cluster {
             return Ok(());
         }
         // The disks are about to go: what they hold takes the place of the directories they are mounted over.
-        let failed = |error: io::Error| format!("cannot keep what the nodes have written: {error}");
+        let failed = |error: io::Error| format!("cannot keep the nodes' data: {error}");
         let places: Vec<(PathBuf, PathBuf)> = self
             .nodes
             .iter()

@@ -5,13 +5,13 @@ use std::ffi::OsString;
 
 /// What can stand in a command in braces, and what takes its place.
 const PLACES: [(&str, &str); 8] = [
-    ("properties", "a file with everything below, as Apache Kafka and Klamm read it"),
-    ("id", "the node's number, from 1 on"),
-    ("address", "where clients find the node: host:port"),
-    ("controller", "where it listens for the quorum: host:port"),
-    ("voters", "the quorum: id@host:port,..."),
-    ("bootstrap", "where clients find all nodes: host:port,..."),
-    ("data", "its directory, which is its disk"),
+    ("properties", "a server.properties file with all the values below"),
+    ("id", "the node id, starting at 1"),
+    ("address", "the node's client address: host:port"),
+    ("controller", "the node's controller address: host:port"),
+    ("voters", "the quorum voters: id@host:port,..."),
+    ("bootstrap", "the client addresses of all nodes: host:port,..."),
+    ("data", "the node's data directory"),
     ("cluster", "the cluster's id"),
 ];
 
@@ -29,15 +29,15 @@ pub fn places() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// # Errors
 /// There is no program, a quote does not end, or a name in braces means nothing.
 pub fn parse(text: &str) -> Result<Vec<OsString>, String> {
-    let mut words = shlex::split(text).ok_or("a quote does not end")?;
+    let mut words = shlex::split(text).ok_or("a quotation mark is not closed")?;
     if words.is_empty() {
-        return Err("there is no program".to_owned());
+        return Err("the command is empty".to_owned());
     }
     for word in &words {
         let known = |name: &str| PLACES.iter().any(|(place, _)| *place == name);
         if let Some(name) = named(word).map(|(_, name, _)| name).find(|name| !known(name)) {
             let all = PLACES.map(|(place, _)| format!("{{{place}}}")).join(", ");
-            return Err(format!("{{{name}}} means nothing here; there are {all}"));
+            return Err(format!("unknown placeholder {{{name}}}; expected one of {all}"));
         }
     }
     if !words.iter().any(|word| word.contains("{properties}")) {
@@ -93,10 +93,10 @@ mod tests {
     #[test]
     fn a_command_that_means_nothing_is_refused() {
         for (wrong, told) in [
-            ("", "no program"),
-            ("  ", "no program"),
-            ("b 'x", "quote"),
-            ("b {port}", "{port} means nothing"),
+            ("", "is empty"),
+            ("  ", "is empty"),
+            ("b 'x", "quotation mark"),
+            ("b {port}", "unknown placeholder {port}"),
         ] {
             let error = parse(wrong).expect_err(wrong);
             assert!(error.contains(told), "{wrong}: {error}");

@@ -46,7 +46,7 @@ pub(crate) fn segments(data: &Path) -> io::Result<Vec<Segment>> {
 /// The file system refuses.
 pub(crate) fn strike(segments: &[Segment], random: &mut Rng) -> io::Result<String> {
     let Some(at) = (!segments.is_empty()).then(|| random.usize(..segments.len())) else {
-        return Ok("there is nothing on it yet".to_owned());
+        return Ok("no segment to damage yet".to_owned());
     };
     let Segment { path, length } = &segments[at];
     let name = |path: &Path| {
@@ -62,18 +62,18 @@ pub(crate) fn strike(segments: &[Segment], random: &mut Rng) -> io::Result<Strin
             let file = OpenOptions::new().write(true).open(path)?;
             file.set_len(left)?;
             file.sync_all()?;
-            Ok(format!("{} ends after {left} bytes", name(path)))
+            Ok(format!("{} was truncated to {left} bytes", name(path)))
         }
         (1, _) => {
             fs::remove_file(path)?;
-            Ok(format!("{} is gone", name(path)))
+            Ok(format!("{} was deleted", name(path)))
         }
         (2, Some(other)) => {
             let aside = path.with_extension("aside");
             fs::rename(path, &aside)?;
             fs::rename(&other.path, path)?;
             fs::rename(&aside, &other.path)?;
-            Ok(format!("{} and {} have changed places", name(path), name(&other.path)))
+            Ok(format!("{} and {} were swapped", name(path), name(&other.path)))
         }
         _ => {
             let (position, bit) = (random.u64(..*length), random.u8(..8));
@@ -85,7 +85,7 @@ pub(crate) fn strike(segments: &[Segment], random: &mut Rng) -> io::Result<Strin
             file.seek(SeekFrom::Start(position))?;
             file.write_all(&byte)?;
             file.sync_all()?;
-            Ok(format!("a bit of {} is turned over", name(path)))
+            Ok(format!("a bit of {} was flipped", name(path)))
         }
     }
 }
@@ -115,9 +115,9 @@ mod tests {
             let is_same = |at: usize| now[at].as_deref() == Some(&content[..]);
             assert!(is_same(2) && is_same(3), "{said}");
             let changed = [0, 1, 4].into_iter().filter(|at| !is_same(*at)).count();
-            assert_eq!(changed, usize::from(!said.contains("changed places")), "{said}");
+            assert_eq!(changed, usize::from(!said.contains("were swapped")), "{said}");
             kinds.insert(said.split_whitespace().last().expect("a word").to_owned());
         }
-        assert_eq!(kinds.into_iter().collect::<Vec<_>>(), ["bytes", "gone", "over", "places"]);
+        assert_eq!(kinds.into_iter().collect::<Vec<_>>(), ["bytes", "deleted", "flipped", "swapped"]);
     }
 }

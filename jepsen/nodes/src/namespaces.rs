@@ -49,7 +49,7 @@ pub(crate) fn ip(commands: &str) -> Result<(), String> {
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn();
-    let failed = |error: std::io::Error| format!("`ip` of iproute2 is needed: {error}");
+    let failed = |error: std::io::Error| format!("the `ip` command of iproute2 is required: {error}");
     let mut process = spawned.map_err(failed)?;
     process.stdin.take().expect("piped").write_all(commands.as_bytes()).map_err(failed)?;
     let output = process.wait_with_output().map_err(failed)?;

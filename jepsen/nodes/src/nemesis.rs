@@ -224,7 +224,7 @@ impl Nemesis {
                 let loss = self.cluster.lose_power(&victims)?;
                 self.crashed.extend(&victims);
                 Ok(format!(
-                    "{names}: {} files had unsynced content, {} bytes and {} changes of names are gone",
+                    "{names}: {} files had unsynced data; {} bytes and {} directory changes were lost",
                     loss.files, loss.bytes, loss.names
                 ))
             }
@@ -276,21 +276,29 @@ impl Nemesis {
         match shape {
             0 => {
                 let everybody: Vec<Party> = others.iter().copied().chain([CLIENTS]).collect();
-                (both(&[*first], &everybody), format!("node {first} is cut off from everybody"))
+                (both(&[*first], &everybody), format!("node {first} is isolated from all nodes and clients"))
             }
-            1 => (both(&[*first], others), format!("node {first} is cut off, but for clients")),
+            1 => (
+                both(&[*first], others),
+                format!("node {first} is isolated from the other nodes, but not from clients"),
+            ),
             2 => {
                 let (one, other) = nodes.split_at(nodes.len() / 2);
-                let sentence = format!("{} and {} do not hear each other", named(one), named(other));
+                let sentence = format!("network partition between {} and {}", named(one), named(other));
                 (both(one, other), sentence)
             }
             3 => {
                 let cuts = others.iter().map(|other| (*first, *other)).collect();
-                (cuts, format!("the others do not hear node {first}, which hears them"))
+                (
+                    cuts,
+                    format!(
+                        "one-way network partition: packets from node {first} to the other nodes are dropped"
+                    ),
+                )
             }
             _ => {
                 let second = others[0];
-                (both(&[*first], &[second]), format!("nodes {first} and {second} do not hear each other"))
+                (both(&[*first], &[second]), format!("network partition between nodes {first} and {second}"))
             }
         }
     }

@@ -87,7 +87,7 @@ impl Network {
             .filter(|port| taken.insert(*port) && TcpListener::bind((here, *port)).is_ok());
         match (free.next(), free.next()) {
             (Some(first), Some(second)) => Ok((here.into(), [first, second])),
-            _ => Err("there are no free ports on loopback".into()),
+            _ => Err("there are no free ports on the loopback interface".into()),
         }
     }
 

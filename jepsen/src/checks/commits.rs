@@ -137,7 +137,7 @@ impl Commits {
             if let Some(newest) = newest.filter(|_| went_back || known) {
                 findings.add(Anomaly::CommitRegression, circumstances.excuse(newest.ended), || Finding {
                     sentence: format!(
-                        "#{at} found {} of {group} in {key}, although #{} had committed {}",
+                        "#{at} fetched {} for {group} in {key}, although #{} had committed {}",
                         shown(offset),
                         newest.ended,
                         shown(newest.offset)
@@ -150,7 +150,7 @@ impl Commits {
             } else {
                 findings.add(Anomaly::GarbageCommit, None, || Finding {
                     sentence: format!(
-                        "#{at} found {} of {group} in {key}, which nobody committed",
+                        "#{at} fetched {} for {group} in {key}, which no client committed",
                         shown(offset)
                     ),
                     operations: vec![at],

@@ -46,7 +46,7 @@ impl Consumptions {
             let key = &keys[number as usize];
             let finding = || Finding {
                 sentence: format!(
-                    "#{first} and #{at} both succeeded with {} of {}",
+                    "#{first} and #{at} both consumed {} from {} successfully",
                     key.value(entry),
                     key.name
                 ),

@@ -12,7 +12,7 @@ pub(crate) fn check(key: &Key, circumstances: &Circumstances, findings: &mut Fin
             Fate::Unsent if entry.seen_by != NEVER => {
                 findings.add(Anomaly::GarbageRead, None, || Finding {
                     sentence: format!(
-                        "#{} polled {} from {}, which nobody sent",
+                        "#{} polled {} from {}, which no producer sent",
                         entry.seen_by,
                         value(),
                         key.name
@@ -27,7 +27,7 @@ pub(crate) fn check(key: &Key, circumstances: &Circumstances, findings: &mut Fin
             Fate::Failed if entry.is_read() => {
                 findings.add(Anomaly::G1a, None, || Finding {
                     sentence: format!(
-                        "#{} polled {} from {}, which #{} sent and failed",
+                        "#{} polled {} from {}, which was sent by the failed operation #{}",
                         entry.reader,
                         value(),
                         key.name,
@@ -43,7 +43,7 @@ pub(crate) fn check(key: &Key, circumstances: &Circumstances, findings: &mut Fin
             Fate::Acknowledged if !entry.is_read() => {
                 findings.add(Anomaly::Unseen, circumstances.excuse(entry.done), || Finding {
                     sentence: format!(
-                        "#{} sent {} to {} and succeeded, and no poll that succeeded has it",
+                        "#{} sent {} to {} successfully, but no successful poll returned it",
                         entry.done,
                         value(),
                         key.name

@@ -16,7 +16,7 @@ pub(crate) fn check(key: &Key, circumstances: &Circumstances, findings: &mut Fin
     for (offset, entries) in by_offset {
         findings.add(Anomaly::InconsistentOffsets, excuse(key, &entries, circumstances), || Finding {
             sentence: format!(
-                "offset {offset} of {} is said to hold {}",
+                "offset {offset} of {} has conflicting records: {}",
                 key.name,
                 entries.iter().map(|&entry| told(key, entry)).collect::<Vec<_>>().join(" and ")
             ),
@@ -43,7 +43,7 @@ pub(crate) fn check(key: &Key, circumstances: &Circumstances, findings: &mut Fin
             let places: Vec<String> = offsets.iter().map(ToString::to_string).collect();
             let value = key.value(entry);
             Finding {
-                sentence: format!("{value} stands at offsets {} of {}", places.join(", "), key.name),
+                sentence: format!("{value} appears at offsets {} of {}", places.join(", "), key.name),
                 operations: [known.done, known.seen_by].into_iter().filter(|&at| at != NEVER).collect(),
                 key: key.name.clone(),
                 values: vec![value],

@@ -42,8 +42,8 @@ pub(crate) fn check(
         torn.lost.entry(ended).or_insert((u32::try_from(number).expect("a number of a partition"), entry));
         findings.add(Anomaly::LostWrite, checker.circumstances.excuse(ended), || Finding {
             sentence: format!(
-                "#{ended} sent {} to {} at offset {}, and no poll that succeeded has it, although #{reader} polled \
-                 offset {} there",
+                "#{ended} sent {} to {} at offset {}, but no successful poll returned it, although \
+                     #{reader} polled offset {} of that partition",
                 key.value(entry),
                 key.name,
                 known.offset,
@@ -83,12 +83,12 @@ impl Torn {
                 let reader = other.entries[read as usize].reader;
                 let outcome = match other.entries[read as usize].fate {
                     Fate::Acknowledged => "succeeded",
-                    _ => "never learned whether it succeeded",
+                    _ => "has an unknown outcome",
                 };
                 Finding {
                     sentence: format!(
-                        "#{ended} {outcome}; #{reader} polled {} from {}, which it sent, and {}, which it sent to {}, \
-                         is lost",
+                        "#{ended} {outcome}; #{reader} polled its record {} from {}, but its record \
+                             {} in {} is lost",
                         other.value(read),
                         other.name,
                         key.value(entry),

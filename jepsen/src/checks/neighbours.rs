@@ -32,7 +32,7 @@ fn cut_back(key: &Key, pair: &Pair, circumstances: &Circumstances) -> Option<&'s
 
 fn anomaly(kind: PairKind, delta: i64) -> Option<(Anomaly, Option<&'static str>)> {
     let moved =
-        |subscribed: bool| subscribed.then_some("its partitions are a group's choice and may have moved");
+        |subscribed: bool| subscribed.then_some("the consumer group may have rebalanced its partitions");
     Some(match (kind, delta) {
         (_, 1) | (PairKind::Sends, 2..) => return None,
         (PairKind::Polls { subscribed }, 2..) => (Anomaly::PollSkip, moved(subscribed)),
@@ -68,10 +68,10 @@ fn finding(key: &Key, order: &Order, pair: &Pair, delta: i64) -> Finding {
         2.. => {
             let names: Vec<String> = skipped.iter().map(ToString::to_string).collect();
             let more = if between.len() > SKIPPED_MAX { ", ..." } else { "" };
-            format!("between them stand {}{more}", names.join(", "))
+            format!("skipped {}{more}", names.join(", "))
         }
-        0 => "that is the same record again".to_owned(),
-        _ => format!("that goes back by {}", -delta),
+        0 => "the same record was repeated".to_owned(),
+        _ => format!("the position moved back by {}", -delta),
     };
     let mut operations = vec![pair.first, pair.second];
     operations.dedup();

@@ -14,7 +14,7 @@ pub(crate) fn check(key: &Key, findings: &mut Findings) {
         if entry.is_read_before_sent() {
             findings.add(Anomaly::G1cRealtime, None, || Finding {
                 sentence: format!(
-                    "#{} had polled {} from {} before #{} began to send it",
+                    "#{} had polled {} from {} before #{} started to send it",
                     entry.reader,
                     key.value(number),
                     key.name,
@@ -44,8 +44,8 @@ fn overtaken(key: &Key, findings: &mut Findings) {
             if entry.fate == Fate::Acknowledged && entry.done < before.sent {
                 findings.add(Anomaly::G0Realtime, None, || Finding {
                     sentence: format!(
-                        "#{} was over before #{} began, and yet {} stands at offset {place} of {}, before {} at offset \
-                         {offset}",
+                        "#{} completed before #{} started, but {} is at offset {place} of {}, \
+                             before {} at offset {offset}",
                         entry.done,
                         before.sent,
                         key.value(other),

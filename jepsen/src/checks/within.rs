@@ -50,7 +50,7 @@ pub(crate) fn intermediate(keys: &[Key], at: Position, polled: &[u32], findings:
         if known.is_inner() && known.done != at {
             findings.add(Anomaly::G1b, None, || Finding {
                 sentence: format!(
-                    "#{at} polled {} up to {}, after which #{} sent more there",
+                    "#{at} polled {} only up to {}, although #{} sent more records to that partition",
                     key.name,
                     key.value(entry),
                     known.done

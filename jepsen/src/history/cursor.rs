@@ -184,7 +184,7 @@ impl<'a> Cursor<'a> {
                 "nil" | "null" => Token::Nil,
                 word @ ("true" | "false") => Token::Literal(word),
                 word if self.syntax == Syntax::Edn => Token::Text(Cow::Borrowed(word)),
-                _ => return wrong("expected a value; names stand in quotes"),
+                _ => return wrong("expected a value; names must be in quotes"),
             }),
             other => unexpected("expected a number or a name", other),
         }
@@ -288,7 +288,7 @@ impl<'a> Cursor<'a> {
                             at = self.unicode(at, &mut text)?;
                             continue;
                         }
-                        other => return unexpected("an escape that does not exist", other),
+                        other => return unexpected("invalid escape sequence", other),
                     };
                     text.push(plain);
                 }
@@ -301,7 +301,7 @@ impl<'a> Cursor<'a> {
         self.at = at + 1;
         match String::from_utf8(text) {
             Ok(text) => Ok(Cow::Owned(text)),
-            Err(_) => wrong("a text is not UTF-8"),
+            Err(_) => wrong("a string is not valid UTF-8"),
         }
     }
 
@@ -310,7 +310,8 @@ impl<'a> Cursor<'a> {
         let unit = |at: usize| -> Parsed<u32> {
             let digits = self.bytes.get(at..at + 4).ok_or(Trouble::Truncated)?;
             let digits = utf8(digits)?;
-            u32::from_str_radix(digits, 16).or_else(|_| wrong("\\u is followed by four hexadecimal digits"))
+            u32::from_str_radix(digits, 16)
+                .or_else(|_| wrong("\\u must be followed by four hexadecimal digits"))
         };
         let first = unit(at)?;
         let mut end = at + 4;
@@ -421,7 +422,7 @@ const BARE: [bool; 256] = {
 };
 
 fn utf8(bytes: &[u8]) -> Parsed<&str> {
-    std::str::from_utf8(bytes).or_else(|_| wrong("a text is not UTF-8"))
+    std::str::from_utf8(bytes).or_else(|_| wrong("a string is not valid UTF-8"))
 }
 
 /// A byte for an error message.

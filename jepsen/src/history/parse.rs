@@ -18,14 +18,14 @@ pub(crate) fn op(cursor: &mut Cursor<'_>, op: &mut Op) -> Parsed<()> {
             Some("type") => {
                 let token = cursor.token()?;
                 let Some(kind) = token.name().and_then(Kind::from_name) else {
-                    return wrong("the type of an operation is invoke, ok, fail or info");
+                    return wrong("the type of an operation must be invoke, ok, fail or info");
                 };
                 op.kind = kind;
                 has_kind = true;
             }
             Some("f") => {
                 let token = cursor.token()?;
-                let Some(name) = token.name() else { return wrong("f, what an operation does, is a name") };
+                let Some(name) = token.name() else { return wrong("the field f must be a name") };
                 op.function = Function::from_name(name);
                 has_function = true;
             }
@@ -39,10 +39,10 @@ pub(crate) fn op(cursor: &mut Cursor<'_>, op: &mut Op) -> Parsed<()> {
         }
     }
     if !has_kind {
-        return wrong("an operation has a type: invoke, ok, fail or info");
+        return wrong("an operation needs a type: invoke, ok, fail or info");
     }
     if !has_function {
-        return wrong("an operation has an f: send, poll, txn, assign, subscribe, ...");
+        return wrong("an operation needs the field f: send, poll, txn, assign, subscribe, ...");
     }
     Ok(())
 }
@@ -77,7 +77,7 @@ fn offset(cursor: &mut Cursor<'_>) -> Parsed<Option<i64>> {
     match cursor.token()? {
         Token::Int(number) => Ok(Some(number)),
         Token::Nil => Ok(None),
-        _ => wrong("an offset is a number"),
+        _ => wrong("an offset must be a number"),
     }
 }
 
@@ -117,11 +117,11 @@ fn step(cursor: &mut Cursor<'_>, op: &mut Op) -> Parsed<()> {
     match name.name() {
         Some("send") => {
             if !cursor.more(&mut first)? {
-                return wrong("a send names a key and a value");
+                return wrong("a send needs a key and a value");
             }
             let key = key(cursor)?;
             if !cursor.more(&mut first)? {
-                return wrong("a send names a key and a value");
+                return wrong("a send needs a key and a value");
             }
             let record = if cursor.opens_list()? {
                 record(cursor)?
@@ -153,15 +153,15 @@ fn step(cursor: &mut Cursor<'_>, op: &mut Op) -> Parsed<()> {
 fn record(cursor: &mut Cursor<'_>) -> Parsed<Record> {
     let mut first = true;
     if !cursor.more(&mut first)? {
-        return wrong("a record is a pair of offset and value");
+        return wrong("a record must be a pair of offset and value");
     }
     let offset = offset(cursor)?;
     if !cursor.more(&mut first)? {
-        return wrong("a record is a pair of offset and value");
+        return wrong("a record must be a pair of offset and value");
     }
     let value = atom(cursor.token()?);
     if cursor.more(&mut first)? {
-        return wrong("a record is a pair of offset and value, and here is more");
+        return wrong("a record must be a pair of offset and value, but this one has more elements");
     }
     Ok(Record { offset, value })
 }
@@ -177,13 +177,13 @@ fn polled(cursor: &mut Cursor<'_>, op: &mut Op) -> Parsed<()> {
             let mut first = true;
             while cursor.more(&mut first)? {
                 if !cursor.opens_list()? {
-                    return wrong("a record is a pair of offset and value in brackets");
+                    return wrong("a record must be a pair of offset and value in brackets");
                 }
                 let record = record(cursor)?;
                 op.polled.push(record);
             }
         } else if cursor.token()? != Token::Nil {
-            return wrong("what was polled from a partition is a list of records");
+            return wrong("the poll result of a partition must be a list of records");
         }
         op.batches.push(Batch { key, records: start..op.polled.len() });
     }

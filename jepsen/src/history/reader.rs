@@ -110,7 +110,7 @@ impl Reader<dyn Read + '_> {
                 Err((Trouble::Truncated, _)) if !self.ended => self.fill()?,
                 Err((Trouble::Truncated, _)) if bytes[before..].is_empty() && lists == 0 => return Ok(false),
                 Err((Trouble::Truncated, _)) => {
-                    return Err(self.malformed(bytes.len(), "the history ends inside of an operation"));
+                    return Err(self.malformed(bytes.len(), "the history ends inside an operation"));
                 }
                 Err((Trouble::Wrong(what, found), at)) => {
                     let found = found.map_or(String::new(), |byte| format!(", found {}", shown(byte)));

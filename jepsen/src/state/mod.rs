@@ -166,7 +166,7 @@ impl Checker {
         counts.reused =
             self.keys.iter().flat_map(|key| &key.entries).filter(|entry| entry.is_reused()).count() as u64;
         if counts.ok + counts.fail + counts.info == 0 {
-            let sentence = "the history has no send, poll or txn that has ended".to_owned();
+            let sentence = "the history has no completed send, poll or txn".to_owned();
             findings.add(Anomaly::EmptyHistory, None, || Finding { sentence, ..Finding::default() });
         }
         Verdict { counts, worst_lag: self.worst_lag(), groups: findings.groups() }

@@ -69,7 +69,10 @@ impl ClassicGroup {
     pub(crate) fn judge(&mut self, offset: i64, step: Step) -> Result<(), (Rule, String)> {
         let before = core::mem::replace(&mut self.offset, offset.max(0));
         if self.offset < before {
-            return Err((Rule::GroupOffset, format!("the group was at {before}, and is at {}", self.offset)));
+            return Err((
+                Rule::GroupOffset,
+                format!("the committed offset moved back from {before} to {}", self.offset),
+            ));
         }
         if let Step::Ask(id) | Step::AskInVain(id) = step
             && self.offset > before
@@ -78,7 +81,8 @@ impl ClassicGroup {
             let is_newer = |member: &&ClassicMember| member.is_owner && member.generation > by;
             if let Some(owner) = self.members.iter().find(is_newer) {
                 let sentence = format!(
-                    "somebody of generation {by} moves the group on, and the partition has an owner in generation {}",
+                    "a member of generation {by} committed an offset, but the partition has an \
+                         owner in generation {}",
                     owner.generation
                 );
                 return Err((Rule::GroupOffset, sentence));

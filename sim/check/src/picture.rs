@@ -21,7 +21,11 @@ pub(crate) fn svg(world: &World) -> String {
         .map(|(id, link)| {
             let purpose = id.purpose.map_or_else(String::new, |purpose| format!(" ({purpose:?})"));
             let (from, to) = (name(id.from), name(id.to));
-            format!("{from} → {to}{purpose}: {} asked, {} answered", link.requests.len(), link.answers.len())
+            format!(
+                "{from} → {to}{purpose}: requests {}, responses {}",
+                link.requests.len(),
+                link.answers.len()
+            )
         })
         .collect();
     let height = ROW * world.machines.len() + 20 * (under_way.len() + 2);
@@ -33,7 +37,7 @@ pub(crate) fn svg(world: &World) -> String {
         machine(world, index, &mut svg);
     }
     let top = ROW * world.machines.len() + 24;
-    let heading = if under_way.is_empty() { "nothing is under way" } else { "under way" };
+    let heading = if under_way.is_empty() { "no messages in flight" } else { "messages in flight" };
     for (line, text) in [heading.to_owned()].iter().chain(&under_way).enumerate() {
         let _ = write!(svg, "<text x=\"8\" y=\"{}\" fill=\"#333\">{text}</text>", top + 20 * line);
     }
@@ -46,8 +50,8 @@ fn machine(world: &World, index: usize, svg: &mut String) {
     let (top, middle) = (ROW * index + 4, ROW * index + 22);
     let led = world.truth.leaders.iter().rev().find(|(_, (leader, _))| *leader == index_in_links);
     let role = match (world.isolated == Some(index_in_links), led) {
-        (true, _) => " is cut off".to_owned(),
-        (_, Some((epoch, _))) => format!(" has led epoch {epoch}"),
+        (true, _) => " is isolated".to_owned(),
+        (_, Some((epoch, _))) => format!(" was elected in epoch {epoch}"),
         (_, None) => String::new(),
     };
     let _ = write!(
@@ -73,7 +77,7 @@ fn machine(world: &World, index: usize, svg: &mut String) {
         );
     }
     if log.is_empty() {
-        let _ = write!(svg, "<text x=\"{LOG}\" y=\"{middle}\" fill=\"#555\">an empty log</text>");
+        let _ = write!(svg, "<text x=\"{LOG}\" y=\"{middle}\" fill=\"#555\">empty log</text>");
     }
 }
 
@@ -94,8 +98,8 @@ mod tests {
         let mut world = World::new(configs, rules);
         world.budget = Budget { waits: 1, mishaps: 0 };
         let before = svg(&world);
-        assert!(before.contains("nothing is under way") && before.matches("an empty log").count() == 3);
+        assert!(before.contains("no messages in flight") && before.matches("empty log").count() == 3);
         world.perform(Step::Wait(0));
-        assert!(svg(&world).contains("n1 → n2 (Quorum): 1 asked, 0 answered"));
+        assert!(svg(&world).contains("n1 → n2 (Quorum): requests 1, responses 0"));
     }
 }

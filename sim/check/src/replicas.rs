@@ -82,7 +82,7 @@ impl Replicas {
             let log = machine(world, *id).log(LOG);
             if let Some(lacking) = committed.iter().find(|entry| !log.contains(entry)) {
                 let offset = lacking.base_offset;
-                let sentence = format!("n{id} is in the ISR and lacks offset {offset}, which is committed");
+                let sentence = format!("n{id} is in the ISR but lacks the committed offset {offset}");
                 return Err((Rule::InSync, sentence));
             }
         }

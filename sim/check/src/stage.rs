@@ -417,7 +417,14 @@ impl<'a> Stage<'a> {
             Effect::CheckToken(..) => unreachable!("nobody logs in here"),
             Effect::Surveyed(..) => unreachable!("nobody reads figures here"),
             Effect::SetLogLevel(..) => unreachable!("nobody reads logs here"),
-            Effect::Halt(reason) => self.world.truth.on_panic(index, &format!("{reason:?}")),
+            Effect::Halt(reason) => {
+                let why = match &reason {
+                    Reason::Shutdown => "it shut down",
+                    Reason::LogDirFailed { .. } => "its last log directory failed",
+                    Reason::Refused(why) => why,
+                };
+                self.world.truth.on_panic(index, why);
+            }
         }
     }
 

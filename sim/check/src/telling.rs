@@ -29,7 +29,7 @@ impl Line {
             Step::Ask(id) | Step::AskInVain(id) | Step::AskSlowly(id) => {
                 let request = world.links[&id].requests.front().expect("it arrives");
                 let late = match step {
-                    Step::AskInVain(_) => "; the answer is late",
+                    Step::AskInVain(_) => "; the response is delayed",
                     Step::AskSlowly(_) => "; the disk is slow",
                     _ => "",
                 };
@@ -43,30 +43,28 @@ impl Line {
             Step::Cut(id) => {
                 (format!("{} -x {}", name(id.from), name(id.to)), "the connection breaks".to_owned())
             }
-            Step::Wait(index) => (format!("n{}", index + 1), "has waited long enough".to_owned()),
-            Step::Sync(index) => (format!("n{}", index + 1), "has synced".to_owned()),
-            Step::Kill(index) => (format!("n{}", index + 1), "is killed and starts again".to_owned()),
-            Step::LosePower(index) => {
-                (format!("n{}", index + 1), "loses its power and starts again".to_owned())
+            Step::Wait(index) => (format!("n{}", index + 1), "a timer expires".to_owned()),
+            Step::Sync(index) => (format!("n{}", index + 1), "completes a sync".to_owned()),
+            Step::Kill(index) => (format!("n{}", index + 1), "is killed and restarts".to_owned()),
+            Step::LosePower(index) => (format!("n{}", index + 1), "loses power and restarts".to_owned()),
+            Step::Isolate(index) => {
+                (format!("n{}", index + 1), "is isolated from the other nodes".to_owned())
             }
-            Step::Isolate(index) => (format!("n{}", index + 1), "is cut off from the others".to_owned()),
-            Step::Heal => ("all".to_owned(), "reach each other again".to_owned()),
+            Step::Heal => ("all".to_owned(), "the network partition heals".to_owned()),
             Step::Beat(member) => (name(MEMBER + member), "sends a heartbeat".to_owned()),
             Step::Leave(member) => (name(MEMBER + member), "leaves".to_owned()),
-            Step::GoOn(member) => (name(MEMBER + member), "goes on".to_owned()),
+            Step::GoOn(member) => (name(MEMBER + member), "takes its next step".to_owned()),
             Step::Commit(member) => (name(MEMBER + member), "commits".to_owned()),
-            Step::Expel(member) => (name(MEMBER + member), "is taken out of its group".to_owned()),
-            Step::Write(index) => (format!("client -> n{}", index + 1), "writes a record".to_owned()),
-            Step::Lag(index) => (format!("n{}", index + 1), "finds that a follower lags".to_owned()),
-            Step::Silence(index) => (format!("n{}", index + 1), "is not heard for too long".to_owned()),
-            Step::Return(index) => (format!("n{}", index + 1), "is heard again".to_owned()),
-            Step::NewDisk(index) => (format!("n{}", index + 1), "starts with an empty disk".to_owned()),
+            Step::Expel(member) => (name(MEMBER + member), "is removed from its group".to_owned()),
+            Step::Write(index) => (format!("client -> n{}", index + 1), "produces a record".to_owned()),
+            Step::Lag(index) => (format!("n{}", index + 1), "detects a lagging follower".to_owned()),
+            Step::Silence(index) => (format!("n{}", index + 1), "misses its heartbeats".to_owned()),
+            Step::Return(index) => (format!("n{}", index + 1), "resumes its heartbeats".to_owned()),
+            Step::NewDisk(index) => (format!("n{}", index + 1), "restarts with an empty disk".to_owned()),
             Step::Send => (name(CLIENT), next(world)),
             Step::End(true) => (name(CLIENT), "commits".to_owned()),
             Step::End(false) => (name(CLIENT), "aborts".to_owned()),
-            Step::Expire(index) => {
-                (format!("n{}", index + 1), "has a transaction that takes too long".to_owned())
-            }
+            Step::Expire(index) => (format!("n{}", index + 1), "a transaction times out".to_owned()),
         };
         let observed = world.perform(step);
         let mut outcome: Vec<String> = observed
@@ -91,25 +89,27 @@ fn next(world: &World) -> String {
 fn event(event: &Event) -> Option<String> {
     Some(match event {
         Event::QuorumElection { leader_epoch, pre_vote: true } => {
-            format!("asks whether epoch {} could be its own", leader_epoch + 1)
+            format!("starts a pre-vote for epoch {}", leader_epoch + 1)
         }
-        Event::QuorumElection { leader_epoch, pre_vote: false } => format!("stands for epoch {leader_epoch}"),
+        Event::QuorumElection { leader_epoch, pre_vote: false } => {
+            format!("becomes a candidate in epoch {leader_epoch}")
+        }
         Event::QuorumLeader { leader: Some(leader), leader_epoch } => {
-            format!("takes n{leader} for the leader of epoch {leader_epoch}")
+            format!("recognizes n{leader} as the leader of epoch {leader_epoch}")
         }
-        Event::QuorumLeader { leader: None, leader_epoch } => format!("is in epoch {leader_epoch}"),
+        Event::QuorumLeader { leader: None, leader_epoch } => format!("enters epoch {leader_epoch}"),
         Event::QuorumResigned { leader_epoch, reason } => {
             format!("resigns in epoch {leader_epoch}: {reason}")
         }
         Event::LeaderElected { partition, leader_epoch, .. } => {
-            format!("leads {partition} in epoch {leader_epoch}")
+            format!("becomes leader of {partition} in epoch {leader_epoch}")
         }
-        Event::LogTruncated { from, to, .. } => format!("cuts its log from {from} to {to}"),
-        Event::HighWatermark { offset, .. } => format!("has committed up to {offset}"),
-        Event::JoinedIsr { replica, .. } => format!("takes n{replica} into the ISR"),
+        Event::LogTruncated { from, to, .. } => format!("truncates its log from offset {from} to {to}"),
+        Event::HighWatermark { offset, .. } => format!("advances the high watermark to {offset}"),
+        Event::JoinedIsr { replica, .. } => format!("adds n{replica} to the ISR"),
         Event::BrokerFenced { broker, .. } => format!("fences n{broker}"),
-        Event::BrokerUnfenced { broker, .. } => format!("lets n{broker} in"),
-        Event::TransactionTimedOut { .. } => "aborts the transaction: it takes too long".to_owned(),
+        Event::BrokerUnfenced { broker, .. } => format!("unfences n{broker}"),
+        Event::TransactionTimedOut { .. } => "aborts the transaction after its timeout".to_owned(),
         _ => return None,
     })
 }
@@ -122,20 +122,22 @@ fn request(request: &Request) -> String {
             of.map_or_else(String::new, |of| {
                 let kind = if of.pre_vote { "pre-vote" } else { "vote" };
                 format!(
-                    "{kind} in epoch {}? log ends at {} (epoch {})",
+                    "{kind} request in epoch {}, log end {} (epoch {})",
                     of.replica_epoch, of.last_offset, of.last_offset_epoch
                 )
             })
         }
         Request::BeginQuorumEpoch(begin) => {
             let of = begin.topics.first().and_then(|topic| topic.partitions.first());
-            of.map_or_else(String::new, |of| format!("n{} leads epoch {}", of.leader_id, of.leader_epoch))
+            of.map_or_else(String::new, |of| {
+                format!("BeginQuorumEpoch: leader n{}, epoch {}", of.leader_id, of.leader_epoch)
+            })
         }
         Request::Fetch(fetch) => {
             let of = fetch.topics.first().and_then(|topic| topic.partitions.first());
             of.map_or_else(String::new, |of| {
                 format!(
-                    "fetch from {} (epoch {}) in epoch {}",
+                    "Fetch from offset {} (epoch {}) in epoch {}",
                     of.fetch_offset, of.last_fetched_epoch, of.current_leader_epoch
                 )
             })
@@ -143,7 +145,7 @@ fn request(request: &Request) -> String {
         Request::AlterPartition(alter) => {
             let of = alter.topics.first().and_then(|topic| topic.partitions.first());
             let isr = of.map(|of| of.new_isr_with_epochs.iter().map(|member| member.broker_id));
-            format!("let the ISR be {:?}", isr.into_iter().flatten().collect::<Vec<_>>())
+            format!("AlterPartition with the ISR {}", listed(isr.into_iter().flatten()))
         }
         Request::Produce(produce) => {
             let data = produce.topic_data.first().and_then(|topic| topic.partition_data.first());
@@ -160,24 +162,25 @@ fn request(request: &Request) -> String {
         }
         Request::TxnOffsetCommit(commit) => {
             let offset = commit.topics.first().and_then(|topic| topic.partitions.first());
-            offset
-                .map_or_else(String::new, |offset| format!("offset {} of its group", offset.committed_offset))
+            offset.map_or_else(String::new, |offset| {
+                format!("TxnOffsetCommit of offset {}", offset.committed_offset)
+            })
         }
         Request::EndTxn(end) => {
             let what = if end.committed { "commit" } else { "abort" };
             format!("{what} in epoch {}", end.producer_epoch)
         }
-        Request::JoinGroup(_) => "wants to join".to_owned(),
-        Request::SyncGroup(sync) => format!("what is mine in generation {}?", sync.generation_id),
-        Request::Heartbeat(beat) => format!("lives in generation {}", beat.generation_id),
+        Request::JoinGroup(_) => "JoinGroup".to_owned(),
+        Request::SyncGroup(sync) => format!("SyncGroup in generation {}", sync.generation_id),
+        Request::Heartbeat(beat) => format!("Heartbeat in generation {}", beat.generation_id),
         Request::OffsetCommit(commit) => {
             let of = commit.topics.first().and_then(|topic| topic.partitions.first());
             let offset = of.map_or(-1, |of| of.committed_offset);
-            format!("offset {offset} in generation {}", commit.generation_id_or_member_epoch)
+            format!("OffsetCommit of offset {offset} in generation {}", commit.generation_id_or_member_epoch)
         }
         Request::ConsumerGroupHeartbeat(beat) => {
             let owned = beat.topic_partitions.iter().flatten().flat_map(|topic| &topic.partitions);
-            format!("epoch {}, owns {:?}", beat.member_epoch, owned.collect::<Vec<_>>())
+            format!("heartbeat in epoch {}, owned partitions: {}", beat.member_epoch, listed(owned))
         }
         other => other.api_key().name().to_owned(),
     }
@@ -185,7 +188,7 @@ fn request(request: &Request) -> String {
 
 /// An answer in words.
 fn response(response: &Response) -> String {
-    let leader = |id: BrokerId| if id < 0 { "nobody".to_owned() } else { format!("n{id}") };
+    let leader = |id: BrokerId| if id < 0 { "none".to_owned() } else { format!("n{id}") };
     match response {
         Response::Vote(vote) => {
             let of = vote.topics.first().and_then(|topic| topic.partitions.first());
@@ -193,8 +196,8 @@ fn response(response: &Response) -> String {
                 || vote.error_code.name().to_owned(),
                 |of| {
                     format!(
-                        "{} (epoch {}, led by {})",
-                        if of.vote_granted { "yes" } else { "no" },
+                        "{} (epoch {}, leader {})",
+                        if of.vote_granted { "vote granted" } else { "vote rejected" },
                         of.leader_epoch,
                         leader(of.leader_id)
                     )
@@ -208,11 +211,11 @@ fn response(response: &Response) -> String {
                 |of| {
                     let bytes = of.records.as_ref().map_or(0, |records| records.len());
                     let parts = if of.diverging_epoch.end_offset >= 0 {
-                        format!(", histories part at {}", of.diverging_epoch.end_offset)
+                        format!(", logs diverge at offset {}", of.diverging_epoch.end_offset)
                     } else {
                         String::new()
                     };
-                    format!("{bytes} bytes, committed up to {}{parts}", of.high_watermark)
+                    format!("{bytes} bytes, high watermark {}{parts}", of.high_watermark)
                 },
             )
         }
@@ -225,7 +228,7 @@ fn response(response: &Response) -> String {
         }
         Response::EndTxn(ended) => match ended.error_code {
             ErrorCode::NONE if ended.producer_epoch >= 0 => {
-                format!("done; epoch {} is next", ended.producer_epoch)
+                format!("done; the next producer epoch is {}", ended.producer_epoch)
             }
             ErrorCode::NONE => "done".to_owned(),
             error => error.name().to_owned(),
@@ -238,12 +241,19 @@ fn response(response: &Response) -> String {
             let topics = beat.assignment.as_ref().map(|assignment| &assignment.topic_partitions);
             let owns =
                 topics.map(|topics| topics.iter().flat_map(|topic| &topic.partitions).collect::<Vec<_>>());
-            let owns = owns.map_or_else(String::new, |owns| format!(", gets {owns:?}"));
+            let owns =
+                owns.map_or_else(String::new, |owns| format!(", assigned partitions: {}", listed(owns)));
             match beat.error_code {
                 ErrorCode::NONE => format!("epoch {}{owns}", beat.member_epoch),
                 error => error.name().to_owned(),
             }
         }
-        other => format!("{} answered", other.api_key().name()),
+        other => format!("{} response", other.api_key().name()),
     }
+}
+
+/// The items separated by commas, or `none`.
+pub(crate) fn listed<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    if items.is_empty() { "none".to_owned() } else { items.join(",") }
 }

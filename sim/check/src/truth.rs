@@ -101,7 +101,7 @@ impl Truth {
     }
 
     pub(crate) fn on_panic(&mut self, machine: u8, message: &str) {
-        self.blame(Rule::Assertions, format!("n{} ends: {message}", machine + 1));
+        self.blame(Rule::Assertions, format!("n{} fails: {message}", machine + 1));
     }
 
     pub(crate) fn on_event(&mut self, index: u8, machine: &Machine, event: &Event) {
@@ -134,7 +134,7 @@ impl Truth {
         let log = machine.log(self.log);
         if let Some(lost) = self.committed.iter().find(|entry| !log.contains(entry)) {
             let sentence = format!(
-                "n{} leads epoch {epoch} without offset {} of epoch {}, which is committed",
+                "n{} is the leader of epoch {epoch} but lacks the committed offset {} of epoch {}",
                 index + 1,
                 lost.base_offset,
                 lost.leader_epoch
@@ -150,7 +150,7 @@ impl Truth {
                 self.committed.push(*entry);
             } else if !self.committed.contains(entry) {
                 let sentence = format!(
-                    "n{} has another record at offset {} than was committed there: one of epoch {}",
+                    "the record of n{} at offset {} differs from the committed one; it has epoch {}",
                     index + 1,
                     entry.base_offset,
                     entry.leader_epoch

@@ -97,12 +97,16 @@ impl Writer {
         let numbers: Vec<usize> =
             log.iter().filter_map(|entry| crcs.iter().position(|crc| *crc == entry.crc)).collect();
         if !numbers.iter().copied().eq(0..numbers.len()) {
-            return Err((Rule::Sequence, format!("the log holds the batches {numbers:?}")));
+            return Err((
+                Rule::Sequence,
+                format!("the log holds the batches {}", crate::telling::listed(numbers)),
+            ));
         }
         for (number, state) in self.batches.iter().enumerate() {
             let Batch::Acknowledged(offset) = *state else { continue };
             if !log.iter().any(|entry| entry.base_offset == offset && entry.crc == crcs[number]) {
-                let sentence = format!("batch {number} was acknowledged at offset {offset} and is not there");
+                let sentence =
+                    format!("batch {number} was acknowledged at offset {offset}, but is not in the log");
                 return Err((Rule::Acknowledged, sentence));
             }
         }

@@ -57,7 +57,7 @@ impl ClientProperties {
         let mechanism = self.mechanism().ok().flatten();
         let is_oauth = mechanism == Some(Mechanism::OAuthBearer);
         let refuse =
-            |key: &str, why: &str| Err(Failure::new(Exit::Usage, format!("cannot honour {key}"), why));
+            |key: &str, why: &str| Err(Failure::new(Exit::Usage, format!("cannot apply {key}"), why));
         for (key, value) in &self.pairs {
             let is_class = CLASSES.contains(&&**key) || key == LOGIN_HANDLER && !is_oauth;
             let is_used = protocol.uses_sasl() || protocol.uses_tls() && !key.starts_with("sasl.");
@@ -76,7 +76,7 @@ impl ClientProperties {
                     return refuse(key, "there is no such setting; did you mean security.protocol?");
                 }
                 let key = secrets::shown_key(key, value, false);
-                say(&format!("{key} is no setting of a client and changes nothing"));
+                say(&format!("{key} is not a client setting and has no effect"));
             } else if let Some(reason) = self.why_unused(key, mechanism).filter(|_| !value.is_empty()) {
                 say(&format!("warning: {key} has no effect: {reason}"));
             }
@@ -95,7 +95,7 @@ impl ClientProperties {
 
     fn why_unused(&self, key: &str, mechanism: Option<Mechanism>) -> Option<&'static str> {
         let protocol = self.security_protocol().ok()?;
-        let only_for = |wanted| (mechanism? != wanted).then_some("it is for another sasl.mechanism");
+        let only_for = |wanted| (mechanism? != wanted).then_some("it applies to another sasl.mechanism");
         match key {
             _ if key.starts_with("ssl.") && !protocol.uses_tls() => {
                 Some("security.protocol is neither SSL nor SASL_SSL")

@@ -22,39 +22,40 @@ use crate::when::{parse_time, show_time};
 /// Prints the records of topics.
 #[derive(Debug, Args)]
 pub struct Consume {
-    /// Topics, or topic:0,1 for some partitions
+    /// Topics to consume, or TOPIC:0,1 for specific partitions
     #[arg(required = true, value_name = "TOPIC[:PARTITIONS]")]
     topics: Vec<String>,
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// Consume as a member of this group, going on where it stopped
+    /// Consume as a member of this group, starting at its committed offsets
     #[arg(short, long)]
     group: Option<String>,
-    /// Begin at the first record; in a group, only where it has no offset
+    /// Start at the earliest offset; with --group, only in partitions without a committed offset
     #[arg(short = 's', long, conflicts_with_all = ["offset", "since"])]
     from_beginning: bool,
-    /// Begin at this offset; counted from the end if negative
+    /// Start at this offset; a negative value counts back from the log end
     #[arg(long, allow_negative_numbers = true, conflicts_with_all = ["since", "group"])]
     offset: Option<i64>,
-    /// Begin at this time: 2026-01-31T12:00:00Z, milliseconds, or an age like 10m
+    /// Start at this time: 2026-01-31T12:00:00Z, epoch milliseconds, or an age like 10m
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "group")]
     since: Option<i64>,
-    /// End after so many records
+    /// Exit after this many records
     #[arg(short = 'n', long)]
     count: Option<u64>,
-    /// End at what is the end now, instead of waiting for more
+    /// Exit at the current log end instead of waiting for new records
     #[arg(short, long)]
     exit_at_end: bool,
-    /// What is printed of each record (`-o json` prints everything)
+    /// Fields to print for each record (`-o json` prints all)
     #[arg(short, long, value_enum, default_value_t = Format::Value)]
     format: Format,
-    /// Separator between the parts of a line
+    /// Separator between the fields of a line
     #[arg(long, default_value = "\t", hide_default_value = true)]
     separator: String,
-    /// Only records of committed transactions
+    /// Skip records of open and aborted transactions (`isolation.level=read_committed`)
     #[arg(long)]
     read_committed: bool,
-    /// Where this consumer stands: brokers with `replica.selector.class` send it to a replica in this rack
+    /// The consumer's rack (`client.rack`); with `replica.selector.class` on the brokers, it fetches from a replica in
+    /// this rack
     #[arg(long, value_name = "RACK", default_value = "", hide_default_value = true)]
     rack: String,
 }
@@ -66,9 +67,9 @@ enum Format {
     Value,
     /// Key and value
     KeyValue,
-    /// Partition, offset, time, key, value, headers
+    /// Partition, offset, timestamp, key, value and headers
     Full,
-    /// The value in hexadecimal digits
+    /// The value in hexadecimal
     Hex,
 }
 
@@ -102,7 +103,7 @@ impl Consume {
         let tells = io::stderr().is_terminal() && !context.is_json();
         let begins_at_end = !self.from_beginning && self.offset.is_none() && self.since.is_none();
         if tells && begins_at_end && self.group.is_none() && !self.exit_at_end {
-            say("waiting for new records; --from-beginning shows what is there");
+            say("waiting for new records; use --from-beginning to read existing ones");
         }
         let reach = Some(self.cluster.clone());
         let until = Until { count: self.count, ends, silence: None, tells, reach };
@@ -124,9 +125,9 @@ impl Consume {
     fn source(&self, admin: &mut AdminSession) -> Result<Source, Failure> {
         if self.group.is_some() {
             if self.topics.iter().any(|topic| topic.contains(':')) {
-                let why = "the group shares the partitions out";
-                return Err(Failure::new(Exit::Usage, "cannot choose partitions in a group", why)
-                    .next("leave out the partitions, or --group"));
+                let why = "the group assigns the partitions";
+                return Err(Failure::new(Exit::Usage, "cannot select partitions with --group", why)
+                    .next("remove the partition numbers or --group"));
             }
             return Ok(Source::Topics(self.topics.iter().map(|topic| topic.as_str().into()).collect()));
         }
@@ -214,7 +215,7 @@ fn offsets_at(
     timestamp: i64,
 ) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
     let asked = partitions.iter().map(|name| (name.clone(), timestamp)).collect();
-    let (offsets, failure) = split("cannot look offsets up", admin.list_offsets(asked)?, ToString::to_string);
+    let (offsets, failure) = split("cannot look up offsets", admin.list_offsets(asked)?, ToString::to_string);
     match failure {
         Some(failure) => Err(failure),
         None => Ok(offsets.into_iter().map(|(name, listed)| (name, listed.offset)).collect()),

@@ -1,5 +1,7 @@
 //! `klamm log`.
 
+mod decoded;
+
 use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -36,12 +38,12 @@ pub struct Log {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Shows what is in segments, indexes, snapshots and checkpoints
+    /// Prints the contents of segments, indexes, snapshots and checkpoints
     Dump {
-        /// Files, or directories of partitions; those Kafka wrote as well
+        /// Files or partition directories, written by Klamm or Kafka
         #[arg(required = true)]
         paths: Vec<PathBuf>,
-        /// Also the records; those of the cluster's own topics are decoded
+        /// Also print the records; those of internal topics are decoded
         #[arg(short, long)]
         records: bool,
     },
@@ -98,7 +100,7 @@ impl Dump {
     fn path(&mut self, path: &Path, named: bool) -> Outcome {
         let failure = |error: std::io::Error| {
             Failure::new(Exit::Failure, format!("cannot read {}", path.display()), error)
-                .next("name a segment file, or the directory of a partition")
+                .next("specify a segment file or a partition directory")
         };
         if !fs::metadata(path).map_err(failure)?.is_dir() {
             return self.file(path, named);
@@ -126,8 +128,12 @@ impl Dump {
         let text = matches!(name, "meta.properties" | "quorum-state" | ".kafka_cleanshutdown");
         if kind.is_none() && !snapshot && !text {
             if named {
-                let what = format!("cannot show {}", path.display());
-                return Err(Failure::new(Exit::Failure, what, "its name is that of no log file"));
+                let what = format!("cannot dump {}", path.display());
+                return Err(Failure::new(
+                    Exit::Failure,
+                    what,
+                    "its name does not match any kind of log file",
+                ));
             }
             return Ok(());
         }
@@ -157,7 +163,7 @@ impl Dump {
     }
 
     fn rows<T: std::fmt::Display>(&mut self, path: &Path, rows: Option<Vec<T>>) {
-        let Some(rows) = rows else { return self.damage(path, "it is damaged") };
+        let Some(rows) = rows else { return self.damage(path, "the file cannot be parsed") };
         for row in rows {
             self.line(path, &row.to_string());
         }
@@ -191,7 +197,7 @@ impl Dump {
     fn transactions(&mut self, path: &Path, bytes: &Bytes) {
         const ENTRY: usize = 34;
         if !bytes.len().is_multiple_of(ENTRY) {
-            self.damage(path, "it is no whole number of entries");
+            self.damage(path, "the file size is not a multiple of the entry size");
         }
         for entry in bytes.chunks_exact(ENTRY) {
             let number = |at: usize| {
@@ -323,12 +329,12 @@ fn batch_as_json(path: &Path, row: &BatchRow) -> Value {
 fn decode(partition: &TopicPartition, row: &BatchRow, record: &Record) -> Option<String> {
     if row.header.attributes.is_control() {
         let (key, value) = (record.key.as_ref()?, record.value.as_ref()?);
-        return ControlRecord::decode(key, value).ok().flatten().map(|control| format!("{control:?}"));
+        return ControlRecord::decode(key, value).ok().flatten().map(|control| decoded::as_json(&control));
     }
     match &*partition.topic {
         METADATA_TOPIC => {
             let decoded = MetadataRecord::decode_framed(record.value.as_ref()?);
-            Some(decoded.map_or_else(|error| error.to_string(), |record| format!("{record:?}")))
+            Some(decoded.map_or_else(|error| error.to_string(), |record| decoded::as_json(&record)))
         }
         OFFSETS_TOPIC => told(GroupRecord::decode(record.key.as_ref()?, record.value.as_ref())),
         TRANSACTION_TOPIC => told(TransactionRecord::decode(record.key.as_ref()?, record.value.as_ref())),
@@ -339,7 +345,7 @@ fn decode(partition: &TopicPartition, row: &BatchRow, record: &Record) -> Option
 
 fn told<T: Debug>(decoded: Result<Option<T>, DecodeError>) -> Option<String> {
     match decoded {
-        Ok(decoded) => decoded.map(|record| format!("{record:?}")),
+        Ok(decoded) => decoded.map(|record| decoded::as_json(&record)),
         Err(error) => Some(error.to_string()),
     }
 }

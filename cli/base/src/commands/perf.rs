@@ -26,21 +26,21 @@ pub struct Perf {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Writes records as fast as they are acknowledged
+    /// Measures producer throughput
     Produce(Load),
-    /// Reads records as fast as they come
+    /// Measures consumer throughput
     Consume(Read),
-    /// Writes records at a fixed rate and measures how long each takes to be acknowledged
+    /// Measures acknowledgement latency at a fixed produce rate
     Latency {
         #[command(flatten)]
         load: Load,
-        /// Records per second, all producers together
+        /// Total records per second of all producers
         #[arg(long, default_value_t = 1_000)]
         rate: u64,
     },
-    /// Verifies a batch of 1 MiB again and again, without a broker: what one core of this machine can check
+    /// Measures how fast one core verifies the checksum of a 1 MiB batch; needs no broker
     Crc,
-    /// Appends to a file at a fixed rate and syncs each time, without a broker: how long the disk alone takes
+    /// Measures the latency of appending to a file and syncing it, at a fixed rate; needs no broker
     Disk(Appends),
 }
 
@@ -51,7 +51,7 @@ struct Target {
     topic: String,
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// Process id of the broker, on this machine: its CPU time and memory are shown, too
+    /// Process id of a local broker; its CPU time and memory are reported too
     #[arg(long)]
     pid: Option<u32>,
 }
@@ -64,25 +64,25 @@ struct Load {
     /// Number of records
     #[arg(short = 'n', long, default_value_t = 100_000)]
     records: u64,
-    /// Bytes of each value
+    /// Value size in bytes
     #[arg(short, long, default_value_t = 1_024)]
     size: usize,
-    /// Bytes of a batch
+    /// Batch size in bytes
     #[arg(long, default_value_t = 16_384)]
     batch_bytes: usize,
-    /// How long a batch that is not full waits, in milliseconds
+    /// Time to wait for more records before sending a batch, in milliseconds
     #[arg(long, default_value_t = 5)]
     linger_ms: u32,
-    /// How many replicas must hold a record
+    /// Required acknowledgements
     #[arg(long, value_enum, default_value_t = AcksChoice::All)]
     acks: AcksChoice,
-    /// How batches are compressed
+    /// Compression codec
     #[arg(short = 'z', long, value_enum, default_value_t = Compression::None)]
     compression: Compression,
-    /// Producers side by side, a connection each
+    /// Number of concurrent producers, each with its own connection
     #[arg(short, long, default_value_t = 1)]
     producers: u64,
-    /// Without producer ids and sequences
+    /// Disable idempotence
     #[arg(long)]
     no_idempotence: bool,
 }
@@ -134,13 +134,14 @@ struct Usage {
 
 fn usage(pid: u32) -> Result<Usage, Failure> {
     let failure = |why: String| {
-        Failure::new(Exit::Usage, format!("cannot see process {pid}"), why)
-            .next("give the id of a broker on this machine, or leave out --pid")
+        Failure::new(Exit::Usage, format!("cannot inspect process {pid}"), why)
+            .next("specify the process id of a local broker, or omit --pid")
     };
     let read = |file: &str| {
         fs::read_to_string(format!("/proc/{pid}/{file}")).map_err(|error| failure(error.to_string()))
     };
-    parse_usage(&read("stat")?, &read("statm")?).ok_or_else(|| failure("its statistics do not parse".into()))
+    parse_usage(&read("stat")?, &read("statm")?)
+        .ok_or_else(|| failure("its statistics cannot be parsed".into()))
 }
 
 /// Source: proc(5): user and system time are the 14th and 15th field, in ticks of which Linux shows 100 per second;

@@ -22,48 +22,47 @@ use crate::render::counted;
 /// Writes the lines of stdin, or of a file, as records.
 #[derive(Debug, Args)]
 pub struct Produce {
-    /// Topic to write to; created if the broker allows it
+    /// Topic to produce to; created automatically if the broker allows it
     topic: String,
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// Cut each line at the first occurrence of this into key and value
+    /// Split each line into key and value at the first occurrence of this text
     #[arg(short = 'K', long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     key_separator: Option<String>,
-    /// The key of all records
+    /// Key for all records
     #[arg(short, long, conflicts_with = "key_separator")]
     key: Option<String>,
-    /// A header of all records; may be repeated
+    /// Header for all records; may be repeated
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_setting)]
     headers: Vec<(String, String)>,
-    /// Write to this partition, instead of choosing by key
+    /// Produce to this partition instead of partitioning by key
     #[arg(short, long)]
     partition: Option<i32>,
     /// Lines with exactly this value become tombstones
     #[arg(long, value_name = "TEXT")]
     null: Option<String>,
-    /// How batches are compressed
+    /// Compression codec
     #[arg(short = 'z', long, value_enum, default_value_t = Compression::None)]
     compression: Compression,
-    /// How many replicas must hold a record
+    /// Required acknowledgements
     #[arg(long, value_enum, default_value_t = AcksChoice::All)]
     acks: AcksChoice,
-    /// Do without sequences: a retry may write a record twice
+    /// Disable idempotence; a retry may then duplicate a record
     #[arg(long)]
     no_idempotence: bool,
-    /// Write everything in one transaction under this id: readers of committed records see all of it or nothing. Whoever
-    /// used the id before is fenced
+    /// Produce all records in one transaction with this transactional id; fences any earlier producer with the same id
     #[arg(long, value_name = "ID", conflicts_with = "no_idempotence")]
     transactional_id: Option<String>,
-    /// Commit after every so many records, instead of once at the end
+    /// Commit after every COUNT records instead of once at the end
     #[arg(long, value_name = "COUNT", requires = "transactional_id", value_parser = clap::value_parser!(u64).range(1..))]
     transaction_records: Option<u64>,
-    /// A transaction that is open for longer is aborted, in milliseconds
+    /// Transaction timeout in milliseconds
     #[arg(long, value_name = "MS", requires = "transactional_id", default_value_t = 60_000)]
     transaction_timeout_ms: u32,
-    /// How long a batch waits for more records, in milliseconds
+    /// Time to wait for more records before sending a batch, in milliseconds
     #[arg(long, default_value_t = 5)]
     linger_ms: u32,
-    /// Bytes after which a batch does not wait
+    /// Batch size in bytes
     #[arg(long, default_value_t = 16_384)]
     batch_size: usize,
     /// Read from this file instead of stdin
@@ -96,13 +95,13 @@ impl Compression {
 /// Acknowledgements by name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum AcksChoice {
-    /// None; the broker does not even answer
+    /// No acknowledgement
     #[value(name = "0")]
     None,
-    /// The leader
+    /// The leader only
     #[value(name = "1")]
     Leader,
-    /// The whole in-sync set
+    /// All in-sync replicas
     #[value(name = "all", alias = "-1")]
     All,
 }
@@ -124,7 +123,7 @@ impl Produce {
     /// The sentence for stderr and the exit code.
     pub fn run(self, context: &Context) -> Outcome {
         if self.transactional_id.is_some() && self.acks != AcksChoice::All {
-            let why = "a transaction is only whole if all in sync have it";
+            let why = "transactions require acknowledgement by all in-sync replicas";
             return Err(Failure::new(Exit::Usage, "--transactional-id needs --acks all", why));
         }
         if !context.is_json() {
@@ -171,7 +170,7 @@ impl Produce {
             }
             None => {
                 if io::stdin().is_terminal() {
-                    say("One record per line; Ctrl-D ends.");
+                    say("Type one record per line; press Ctrl-D to finish.");
                 }
                 produce_lines(&cluster, config, BufReader::new(io::stdin()), self.parser(), records, tell)?
             }
@@ -179,7 +178,7 @@ impl Produce {
         tally.outcome()?;
         if let Some(error) = untold.filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
             return Err(Failure::new(Exit::Failure, "cannot write the output", error)
-                .next("the records are in the topic all the same"));
+                .next("the records were still written to the topic"));
         }
         if !is_json {
             let transactions = match tally.committed {
@@ -189,7 +188,11 @@ impl Produce {
             say(&format!("{} written{transactions}.", counted(tally.delivered, "record")));
         }
         if tally.interrupted {
-            return Err(Failure::new(Exit::Interrupted, "stopped", "interrupted; what was read is written"));
+            return Err(Failure::new(
+                Exit::Interrupted,
+                "stopped",
+                "interrupted; all records read so far were written",
+            ));
         }
         Ok(())
     }
@@ -203,8 +206,8 @@ impl Produce {
             matches!(described, Some(Err(error)) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         if is_new {
             say(&match admin.similar_topic(&name) {
-                Some(meant) => format!("{name} is a new topic; did you mean {meant}?"),
-                None => format!("{name} is a new topic."),
+                Some(meant) => format!("topic {name} did not exist before; did you mean {meant}?"),
+                None => format!("Topic {name} did not exist before."),
             });
         }
         Ok(())

@@ -52,52 +52,51 @@ const KAFKA_READY_LINE: &str = "Transitioning from RECOVERY to RUNNING: Kafka Se
 /// directories need no preparation.
 #[derive(Debug, Args)]
 pub struct Serve {
-    /// A server.properties with Kafka's keys
+    /// A server.properties file with Kafka's configuration keys
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Take keys from variables of the environment, as Kafka's images do: KAFKA_LISTENERS is `listeners`, KAFKA_NODE_ID is
-    /// `node.id`, CLUSTER_ID is `cluster.id`. They count over --config
+    /// Read settings from environment variables, as Kafka's images do: KAFKA_LISTENERS is `listeners`, KAFKA_NODE_ID is
+    /// `node.id`, CLUSTER_ID is `cluster.id`. They override --config
     #[arg(long, conflicts_with = "nodes")]
     config_from_env: bool,
-    /// Say what each line of the configuration comes to and where that differs from Kafka, and start nothing
+    /// Validate the configuration and exit; shows the effect of each setting and any difference from Kafka
     #[arg(long, conflicts_with_all = ["nodes", "listen", "data", "flush"])]
     check: bool,
-    /// Ask the running node whether it is ready, through the socket that KLAMM_HEALTH_SOCKET names; for container health checks
+    /// Check whether the running node is ready, through the socket in KLAMM_HEALTH_SOCKET; for container health checks
     #[arg(long, conflicts_with_all = ["config", "config_from_env", "check", "nodes", "listen", "data", "flush"])]
     health: bool,
-    /// So many nodes in this process: a cluster for development. They listen at the ports that follow one another, first
-    /// for clients, then for each other
+    /// Run a development cluster of this many nodes in one process. They use consecutive ports: first for clients, then
+    /// for internal traffic
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: Option<u16>,
-    /// Where to listen and what to tell clients [default: 127.0.0.1:9092]
+    /// Address to listen on and to advertise to clients [default: 127.0.0.1:9092]
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
-    /// Data directory, created if missing; with --nodes, one below it for each node [default: ./klamm-data]
+    /// Data directory, created if missing; with --nodes, each node gets a subdirectory [default: ./klamm-data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// When a record is acknowledged: once it is synced (survives power loss) or written (survives a crash
     /// of the process) [default: synced]
     #[arg(long, value_enum)]
     flush: Option<Flush>,
-    /// What a line of the log looks like: text for people, or a JSON object with the names of the Elastic Common Schema
-    /// [default: text]
+    /// Log format: plain text, or JSON with the field names of the Elastic Common Schema [default: text]
     #[arg(long, value_enum, value_name = "FORMAT")]
     log_format: Option<Lines>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Lines {
-    /// For people.
+    /// Plain text.
     Text,
-    /// For programs.
+    /// One JSON object per line.
     Json,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Flush {
-    /// Survives power loss.
+    /// Acknowledge after the sync to disk; survives power loss.
     Synced,
-    /// Kafka's way.
+    /// Acknowledge from the page cache, as Kafka does.
     Written,
 }
 
@@ -136,7 +135,7 @@ impl Serve {
         self.begin_log(&mut settings, &sources, context)?;
         let preflight = klamm_net::tls::preflight(&settings);
         for warning in &preflight.warnings {
-            tracing::warn!(key = %warning.key, reason = %warning.reason, "no other node could use this certificate");
+            tracing::warn!(key = %warning.key, reason = %warning.reason, "other nodes would reject this certificate");
         }
         if !preflight.errors.is_empty() {
             return Err(properties::wrong(properties.name(), &preflight.errors));
@@ -191,7 +190,7 @@ impl Serve {
                     ..Config::default()
                 };
                 Settings::from_properties(node, std::iter::empty::<(&str, &str)>())
-                    .map_err(|errors| properties::wrong("the defaults", &errors))?
+                    .map_err(|errors| properties::wrong("the default configuration", &errors))?
             }
         };
         if let Some(flush) = self.flush {
@@ -227,7 +226,7 @@ impl Serve {
         if let Some(listen) = &self.listen {
             let (host, port) = address(listen)?;
             if settings.listeners.len() > 1 {
-                let why = "--listen is one address, and the file has several listeners";
+                let why = "--listen sets one address, but the file has several listeners";
                 return Err(
                     Failure::new(Exit::Usage, "cannot start", why).next("change `listeners` in the file")
                 );
@@ -249,7 +248,7 @@ impl Serve {
         for directory in &log_dirs {
             if let Ok(Some(Layout { nodes, .. })) = Layout::read(directory) {
                 let why =
-                    format!("{} holds a cluster of {nodes} nodes, not a single one", directory.display());
+                    format!("{} holds a cluster of {nodes} nodes, not a single node", directory.display());
                 return Err(Failure::new(Exit::Failure, "cannot start", why)
                     .next(format!("add --nodes {nodes}, or choose another directory with --data")));
             }
@@ -273,11 +272,11 @@ impl Serve {
         nodes::refuse_places(&settings.config)?;
         let (host, first_port) = address(self.listen.as_deref().unwrap_or("127.0.0.1:9092"))?;
         if host.is_empty() {
-            let why = "the nodes tell each other where they listen, so --listen needs a host";
+            let why = "the nodes advertise their addresses to each other, so --listen needs a host";
             return Err(Failure::new(Exit::Usage, "cannot start", why).next("try --listen 127.0.0.1:9092"));
         }
         if first_port.checked_add(2 * nodes - 1).is_none() {
-            let why = format!("{nodes} nodes need {} ports from {first_port} on", 2 * nodes);
+            let why = format!("{nodes} nodes need {} consecutive ports starting at {first_port}", 2 * nodes);
             return Err(
                 Failure::new(Exit::Usage, "cannot start", why).next("choose a lower port with --listen")
             );
@@ -316,7 +315,7 @@ fn limits(driver: &DriverSettings, nodes: usize) -> Limits {
     let (open_files, possible) = shares(descriptors() / nodes);
     let connections = driver.connections_max.map_or(default.connections, |max| max as usize);
     if driver.connections_max.is_some() && connections > possible {
-        let what = "max.connections is more than the system lets this process open (ulimit -n)";
+        let what = "max.connections exceeds the open file limit of this process (ulimit -n)";
         tracing::warn!(configured = connections, possible, "{what}");
     }
     let request_bytes = driver.request_bytes_max.unwrap_or(default.request_bytes);
@@ -336,7 +335,7 @@ async fn serve(
     context: &Context,
 ) -> Outcome {
     let mut signals = signals::Signals::new()
-        .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+        .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
     let panel = panel::Panel::new(&config, variables.unwrap_or_default());
     let clients = config.node.listeners.iter().position(|at| !config.node.is_controller_listener(&at.name));
     let log_dirs = config.log_dirs.clone();
@@ -348,9 +347,9 @@ async fn serve(
         () = signals.next() => return Ok(()),
     };
     pages.into_iter().for_each(|pages| bound.serve_pages(pages));
-    bound
-        .secure(tls)
-        .map_err(|error| Failure::new(Exit::Usage, "cannot speak TLS", error).next("correct this key"))?;
+    bound.secure(tls).map_err(|error| {
+        Failure::new(Exit::Usage, "cannot set up TLS", error).next("correct this setting")
+    })?;
     let mut server = bound.launch().map_err(|error| told(&error))?;
     let is_ready = tokio::select! {
         ready = server.ready() => ready.map(|()| true).map_err(|error| told(&error))?,
@@ -380,12 +379,12 @@ async fn serve(
         }
     }
     supervisor::notify("STOPPING=1");
-    say("stopping in order; press Ctrl-C again to stop at once");
+    say("shutting down; press Ctrl-C again to stop immediately");
     tokio::select! {
         ended = server.shutdown() => outcome(ended, &log_dirs),
         () = signals.next_urgent() => {
-            let why = "the stop was cut short";
-            Err(Failure::new(Exit::Interrupted, "stopped at once", why).next("the next start recovers the logs"))
+            let why = "the shutdown was interrupted";
+            Err(Failure::new(Exit::Interrupted, "stopped immediately", why).next("the next start recovers the logs"))
         }
     }
 }
@@ -404,11 +403,12 @@ fn waits_for(node: &Config, log_dirs: &[PathBuf]) -> String {
         (true, _) => String::new(),
         (false, false) => format!("a majority of the voters {}", voters.join(", ")),
         (false, true) if node.roles.controller && !machine::has_metadata(log_dirs) => format!(
-            "the quorum behind {}. If this is a new cluster, its first controllers must be formatted with --standalone or \
-             --initial-controllers: use `klamm storage format`, or STORAGE_FORMAT_ARGS in a container, on empty data directories",
+            "the quorum at {}. If this is a new cluster, its first controllers must be formatted \
+                 with --standalone or --initial-controllers: use `klamm storage format`, or \
+                 STORAGE_FORMAT_ARGS in a container, on empty data directories",
             servers.join(", ")
         ),
-        (false, true) => format!("the quorum behind {}", servers.join(", ")),
+        (false, true) => format!("the quorum at {}", servers.join(", ")),
     }
 }
 
@@ -427,15 +427,15 @@ fn outcome(ended: Ended, log_dirs: &[PathBuf]) -> Outcome {
         Ended::Halted(Reason::Shutdown) => Ok(()),
         Ended::Halted(Reason::LogDirFailed { dir, kind }) => {
             let why = format!("{}: {kind}", log_dirs[usize::from(dir)].display());
-            let next = "check the disk, then start again: what was acknowledged is recovered";
+            let next = "check the disk, then restart; acknowledged records are recovered";
             Err(Failure::new(Exit::Failure, "the broker has stopped", why).next(next))
         }
         Ended::Halted(Reason::Refused(why)) => {
             Err(Failure::new(Exit::Failure, "the broker has stopped", why))
         }
         Ended::Dropped | Ended::Panicked => {
-            let why = "an internal check failed, the message above says where";
-            let next = "start again (what was acknowledged is recovered) and report this as a bug";
+            let why = "an internal check failed (see the message above)";
+            let next = "restart the broker (acknowledged records are recovered) and report this as a bug";
             Err(Failure::new(Exit::Failure, "the broker has stopped", why).next(next))
         }
     }
@@ -451,9 +451,9 @@ fn told(error: &StartError) -> Failure {
         StartError::Refused(_) => {
             "no data was changed; to start without it, choose another directory with --data"
         }
-        StartError::DirectoryFailed(..) => "check the disk; -v says more",
+        StartError::DirectoryFailed(..) => "check the disk; run with -v for details",
         StartError::Config(_) => "check --config and --listen",
-        StartError::Thread(_) => "this may be a bug; -v says more",
+        StartError::Thread(_) => "this may be a bug; run with -v for details",
     };
     Failure::new(Exit::Failure, "cannot start", error).next(next)
 }
@@ -465,12 +465,12 @@ fn address(text: &str) -> Result<(String, u16), Failure> {
         Some((host.to_owned(), port.parse().ok()?))
     });
     let (host, port) = parsed.ok_or_else(|| {
-        let why = format!("'{text}' does not read HOST:PORT");
+        let why = format!("'{text}' is not in the form HOST:PORT");
         Failure::new(Exit::Usage, "cannot listen", why).next("try --listen 127.0.0.1:9092")
     })?;
     if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
-        let next =
-            "name an address they can reach, or set `listeners` and `advertised.listeners` with --config";
+        let next = "specify an address that clients can reach, or set `listeners` and \
+                 `advertised.listeners` with --config";
         let why = format!("clients cannot connect to {host}");
         return Err(Failure::new(Exit::Usage, "cannot start", why).next(next));
     }

@@ -317,12 +317,16 @@ impl AdminSession {
         }
         match created {
             Ok(Some(created)) => Ok(created),
-            Ok(None) => {
-                Err(Failure::new(Exit::Failure, format!("cannot create topic {name}"), "no answer about it"))
-            }
+            Ok(None) => Err(Failure::new(
+                Exit::Failure,
+                format!("cannot create topic {name}"),
+                "the response does not include it",
+            )),
             Err(failure) if is_late && !validate_only => {
-                let next =
-                    format!("{}; if it was reached, `klamm topic describe {name}` tells", failure.next);
+                let next = format!(
+                    "{}; the topic may still have been created, so check with `klamm topic describe {name}`",
+                    failure.next
+                );
                 Err(failure.next(next))
             }
             Err(failure) => Err(failure),
@@ -465,8 +469,8 @@ impl AdminSession {
         match expected.iter().find(|id| !ids.contains(id)) {
             None => Ok(brokers),
             Some(missing) => {
-                let why = format!("the cluster has {}", joined(&ids));
-                Err(Failure::new(Exit::Failure, format!("there is no broker {missing}"), why))
+                let why = format!("the cluster has the brokers {}", joined(&ids));
+                Err(Failure::new(Exit::Failure, format!("broker {missing} does not exist"), why))
             }
         }
     }
@@ -485,7 +489,7 @@ impl AdminSession {
     fn failure(&self, error: AdminError, brokers: &[i32]) -> Failure {
         match error {
             AdminError::TimedOut(ErrorCode::NONE | ErrorCode::NETWORK_EXCEPTION) if !brokers.is_empty() => {
-                let why = format!("no answer within {} s", self.options.timeout_ms() / 1000);
+                let why = format!("no response within {} s", self.options.timeout_ms() / 1000);
                 Failure::new(Exit::Unreachable, format!("cannot reach broker {}", joined(brokers)), why)
                     .next("see `klamm cluster status`")
             }
@@ -493,13 +497,14 @@ impl AdminSession {
             AdminError::TimedOut(ErrorCode::NONE | ErrorCode::NETWORK_EXCEPTION) => {
                 unreachable_brokers(&self.options)
             }
-            AdminError::TimedOut(_) => Failure::new(Exit::Unreachable, "the cluster did not do it", error)
-                .next("look at the state of the brokers, or wait longer with --timeout"),
+            AdminError::TimedOut(_) => Failure::new(Exit::Unreachable, "the request failed", error)
+                .next("check the brokers with `klamm cluster status`, or increase --timeout"),
             AdminError::Unsupported(_) => {
-                Failure::new(Exit::Failure, "the cluster cannot do it", error).next("use a newer broker")
+                Failure::new(Exit::Failure, "the cluster does not support the request", error)
+                    .next("upgrade the brokers")
             }
             AdminError::Refused(_) | AdminError::Closed => {
-                Failure::new(Exit::Failure, "the cluster did not do it", error)
+                Failure::new(Exit::Failure, "the request failed", error)
             }
         }
     }
@@ -514,7 +519,7 @@ async fn refusal(peers: &Peers, servers: usize) -> Failure {
         }
         let refusing = peers.refusing();
         if let Some((node, why)) = refusing.first().filter(|_| refusing.len() >= servers) {
-            return Failure::new(Exit::Failure, format!("cannot talk to {node}"), why);
+            return Failure::new(Exit::Failure, format!("cannot communicate with {node}"), why);
         }
     }
 }
@@ -553,7 +558,7 @@ fn brokers_of(call: &AdminCall) -> Vec<i32> {
 }
 
 fn away(brokers: &[i32]) -> Failure {
-    let why = "it is away, and nobody else can answer for it";
+    let why = "it is unavailable, and no other broker can serve this request";
     Failure::new(Exit::Unreachable, format!("cannot reach broker {}", joined(brokers)), why)
         .next("see `klamm cluster status`")
 }
@@ -595,8 +600,8 @@ pub fn split_named<T>(verb: &str, noun: &str, results: ByName<T>) -> (BTreeMap<S
         Failure::new(Exit::Failure, format!("cannot {verb} {} {noun}s", bad.len()), each.join("; "))
     };
     let next = match error.code {
-        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "`klamm topic list` shows which there are",
-        ErrorCode::GROUP_ID_NOT_FOUND => "`klamm group list` shows which there are",
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "see `klamm topic list`",
+        ErrorCode::GROUP_ID_NOT_FOUND => "see `klamm group list`",
         ErrorCode::NON_EMPTY_GROUP => "stop its members first",
         _ => "",
     };
@@ -628,7 +633,7 @@ mod tests {
         let told = |results: ByName<()>| split_named("delete", "topic", results).1.map(|it| it.to_string());
         assert_eq!(told([("a".into(), Ok(()))].into()), None);
         let one = told([("a".into(), Ok(())), ("b".into(), unknown())].into()).expect("a failure");
-        let next = "UNKNOWN_TOPIC_OR_PARTITION; `klamm topic list` shows which there are";
+        let next = "UNKNOWN_TOPIC_OR_PARTITION; see `klamm topic list`";
         assert_eq!(one, format!("cannot delete topic b: {next}"));
         let two = told([("a".into(), unknown()), ("b".into(), unknown())].into()).expect("a failure");
         assert_eq!(two, format!("cannot delete 2 topics: a: UNKNOWN_TOPIC_OR_PARTITION; b: {next}"));

@@ -104,7 +104,7 @@ fn add_directory(targets: &mut Vec<Target>, directory: PathBuf) -> Outcome {
     }
     if !is_formatted(&directory) {
         return Err(unusable("it is not a data directory (it has no meta.properties)".into())
-            .next("name the node with --config or --data"));
+            .next("specify the node with --config or --data"));
     }
     let (_, id, _) = owner(&directory)?;
     match targets.iter_mut().find(|target| target.state.id == id && target.layout_nodes.is_none()) {

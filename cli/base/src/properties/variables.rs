@@ -53,7 +53,7 @@ pub(super) fn resolve(entries: &mut [Property]) -> Result<(), String> {
                 wrong.get_or_insert(match is_variable || secrets::is_public(&entry.key, &entry.value) {
                     true => format!("{key}: {} {why}", &found[0]),
                     false => format!(
-                        "{key}: line {} has a ${{PROVIDER:KEY}} whose provider {PROVIDERS} does not name",
+                        "{key}: line {} has a ${{PROVIDER:KEY}} whose provider is not listed in {PROVIDERS}",
                         entry.line
                     ),
                 });
@@ -82,8 +82,8 @@ fn look_up(
             _ => "EnvVarConfigProvider",
         };
         return Err(format!(
-            "stands for a value of the provider '{name}', which {PROVIDERS} does not name; for example \
-             {PROVIDERS}={name} and {PROVIDERS}.{name}.class={CLASSES}{class}"
+            "refers to the provider '{name}', which is not listed in {PROVIDERS}; set for example \
+                 {PROVIDERS}={name} and {PROVIDERS}.{name}.class={CLASSES}{class}"
         ));
     };
     provider.get(path, key)
@@ -113,7 +113,9 @@ fn providers(entries: &[Property]) -> Result<BTreeMap<String, Provider>, String>
             }
             _ => {
                 let known = "EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider";
-                return Err(format!("{class_key}: '{class}' is not there, only {known} of {CLASSES}*"));
+                return Err(format!(
+                    "{class_key}: '{class}' is not supported; the supported classes are {known} in {CLASSES}*"
+                ));
             }
         };
         providers.insert(name.to_owned(), provider);
@@ -125,14 +127,14 @@ impl Provider {
     fn get(&self, path: &str, key: &str) -> Result<String, String> {
         match self {
             Self::Environment(_) if !path.is_empty() => {
-                Err("has a path, and variables of the environment have none".into())
+                Err("has a path, but environment variables have none".into())
             }
             Self::Environment(names) if !names.is_match(key) => {
                 Err(format!("is not allowed: '{key}' does not match allowlist.pattern"))
             }
             Self::Environment(_) => match std::env::var_os(key) {
                 Some(value) => Ok(value.to_string_lossy().into_owned()),
-                None => Err(format!("has no value: the environment has no {key}")),
+                None => Err(format!("has no value: the environment variable {key} is not set")),
             },
             Self::File(allowed) => {
                 let text =
@@ -182,7 +184,7 @@ impl Allowed {
         let path = normal(Path::new(text));
         match &self.0 {
             Some(allowed) if !allowed.iter().any(|allowed| path.starts_with(allowed)) => {
-                Err(format!("is not allowed: {text} lies below none of allowed.paths"))
+                Err(format!("is not allowed: {text} is outside allowed.paths"))
             }
             Some(_) => Ok(path),
             None => Ok(text.into()),
@@ -239,9 +241,9 @@ mod tests {
         let files = format!("config.providers.dir.param.allowed.paths={at}/other.properties");
         for (value, more, word) in [
             ("${env:PATH}", env, "does not match allowlist.pattern"),
-            ("${env:KLAMM_NO_SUCH_VARIABLE}", "", "the environment has no KLAMM_NO_SUCH_VARIABLE"),
-            ("${vault:x:y}", "", "does not name"),
-            (&format!("${{dir:{at}:secret}}"), &files, "none of allowed.paths"),
+            ("${env:KLAMM_NO_SUCH_VARIABLE}", "", "KLAMM_NO_SUCH_VARIABLE is not set"),
+            ("${vault:x:y}", "", "not listed in"),
+            (&format!("${{dir:{at}:secret}}"), &files, "outside allowed.paths"),
             (&format!("${{dir:{at}:../secret}}"), "", "no file"),
             (&format!("${{file:{at}/other.properties:b}}"), "", "no key 'b'"),
             ("a", "config.providers.env.class=com.example.Vault", "com.example.Vault"),

@@ -16,7 +16,7 @@ use crate::render::{print_json, print_line, print_table};
 /// Which cluster of this machine.
 #[derive(Debug, Args)]
 pub(super) struct Local {
-    /// The directory that `klamm serve --nodes` was given [default: ./klamm-data]
+    /// The data directory of `klamm serve --nodes` [default: ./klamm-data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
@@ -32,6 +32,12 @@ impl Local {
         if context.is_json() {
             print_json(&json!({ "node": node, "done": done }));
         } else {
+            // `done` is a released JSON value.
+            let done = match word {
+                "pause" => "is paused",
+                "resume" => "has resumed",
+                _ => done,
+            };
             print_line(&format!("Node {node} {done}."));
         }
         Ok(())
@@ -58,14 +64,12 @@ impl Local {
         control::order(&directory, line).map_err(|error| match error.kind() {
             ErrorKind::NotFound | ErrorKind::ConnectionRefused => {
                 let place = directory.display();
-                let why = format!("no `klamm serve --nodes` runs on {place}");
+                let why = format!("no `klamm serve --nodes` is running in {place}");
                 let next = match Layout::read(&directory) {
                     Ok(Some(Layout { nodes, .. })) => format!("start it with `klamm serve --nodes {nodes}`"),
-                    _ => {
-                        "name its directory with --data; a node that is a process of its own takes signals: \
-                          kill -KILL, kill -STOP, kill -CONT"
-                            .to_owned()
-                    }
+                    _ => "specify its directory with --data; for a node in its own process, use kill \
+                             -KILL, kill -STOP or kill -CONT"
+                        .to_owned(),
                 };
                 Failure::new(Exit::Unreachable, what, why).next(next)
             }

@@ -21,16 +21,16 @@ const LOOK: Duration = Duration::from_millis(200);
 /// Moves replicas to another log directory.
 #[derive(Debug, Args)]
 pub(super) struct Move {
-    /// Topics, or single partitions as TOPIC:PARTITION: of each, the replica on that broker
+    /// Topics, or single partitions as TOPIC:PARTITION
     #[arg(required = true)]
     names: Vec<String>,
-    /// The broker whose replicas move
+    /// The broker that hosts the replicas
     #[arg(long, value_name = "ID")]
     broker: i32,
-    /// One of its log directories, as `klamm cluster log-dirs` names it
+    /// The destination log directory, as shown by `klamm cluster log-dirs`
     #[arg(long, value_name = "DIRECTORY")]
     to: String,
-    /// Wait until everything has moved
+    /// Wait until all moves are complete
     #[arg(long)]
     wait: bool,
 }
@@ -39,8 +39,8 @@ impl Move {
     pub(super) fn run(&self, context: &Context, admin: &mut AdminSession) -> Outcome {
         let what = || format!("cannot move replicas to {}", self.to);
         let directories = admin.describe_log_dirs()?.remove(&self.broker).ok_or_else(|| {
-            let why = format!("broker {} does not answer, or there is none", self.broker);
-            Failure::new(Exit::Failure, what(), why).next("`klamm cluster status` shows which there are")
+            let why = format!("broker {} is unreachable or does not exist", self.broker);
+            Failure::new(Exit::Failure, what(), why).next("`klamm cluster status` lists the brokers")
         })?;
         let Some(to) = directories.iter().find(|dir| self.is_target(dir)).map(|dir| dir.path.clone()) else {
             let known: Vec<&str> = directories.iter().map(|dir| &*dir.path).collect();
@@ -64,7 +64,7 @@ impl Move {
         if waits && !context.is_json() {
             print_line(&format!("{} moved to {to}.", counted(names.len(), "replica")));
         }
-        refused("not everything is moving", results, |_| true)
+        refused("some moves were not started", results, |_| true)
     }
 
     fn is_target(&self, dir: &LogDir) -> bool {
@@ -90,8 +90,8 @@ impl Move {
             let stays =
                 left.iter().find(|name| places(name, false).is_some() && places(name, true).is_none());
             if let Some(name) = stays.filter(|_| told_at.elapsed() >= Duration::from_secs(1)) {
-                let why = "its broker has given the move up: perhaps there is no room; its log says why";
-                return Err(Failure::new(Exit::Failure, format!("{name} stays where it is"), why));
+                let why = "the broker abandoned the move; check the free space and the broker's log";
+                return Err(Failure::new(Exit::Failure, format!("{name} was not moved"), why));
             }
             if told_at.elapsed() >= Duration::from_secs(2) {
                 told_at = Instant::now();
@@ -100,7 +100,7 @@ impl Move {
                     .filter_map(|name| places(name, true)?.replicas.get(name).map(|replica| replica.size))
                     .sum();
                 let copied = human_bytes(copied.max(0).unsigned_abs());
-                say(&format!("{} of {} still move, {copied} of them copied", left.len(), names.len()));
+                say(&format!("{} of {} still moving, {copied} copied", left.len(), names.len()));
             }
             std::thread::sleep(LOOK);
         }

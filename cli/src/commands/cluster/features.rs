@@ -15,13 +15,13 @@ use crate::render::{joined, print_json, print_table};
 /// Shows or changes the levels of features.
 #[derive(Debug, Args)]
 pub(super) struct Features {
-    /// A level to agree on, for example eligible.leader.replicas.version=1; may be repeated
+    /// Set a feature level, for example eligible.leader.replicas.version=1; may be repeated
     #[arg(long, value_name = "FEATURE=LEVEL", value_parser = parse_level)]
     set: Vec<(String, i16)>,
-    /// Allow levels to go down
+    /// Allow downgrades
     #[arg(long, requires = "set")]
     downgrade: bool,
-    /// Only check whether it could be done
+    /// Validate the change without applying it
     #[arg(long, requires = "set")]
     validate_only: bool,
     /// Upgrade kraft.version even if a voter is down
@@ -35,7 +35,7 @@ pub(in crate::commands) fn parse_level(text: &str) -> Result<(String, i16), Stri
         text.split_once('=').and_then(|(name, level)| Some((name.trim(), level.trim().parse().ok()?)));
     match parsed {
         Some((name, level)) if !name.is_empty() && level >= 0 => Ok((name.to_owned(), level)),
-        _ => Err("it must be FEATURE=LEVEL, with a level from 0 on".into()),
+        _ => Err("expected FEATURE=LEVEL, with a level of 0 or more".into()),
     }
 }
 
@@ -52,7 +52,7 @@ impl Features {
             let updates = self.set.into_iter().map(update).collect();
             admin
                 .update_features(updates, self.validate_only)?
-                .map_err(|error| Failure::new(Exit::Failure, "the levels stay as they are", error))?;
+                .map_err(|error| Failure::new(Exit::Failure, "cannot update the feature levels", error))?;
         }
         show(context, &admin.describe_features()?);
         Ok(())
@@ -68,7 +68,7 @@ fn check_voters(admin: &mut AdminSession) -> Outcome {
         return Ok(());
     }
     let (noun, verb) = if lagging.len() == 1 { ("voter", "is") } else { ("voters", "are") };
-    let why = format!("{noun} {} {verb} down or behind, and the upgrade cannot be undone", joined(&lagging));
+    let why = format!("{noun} {} {verb} down or lagging, and the upgrade cannot be undone", joined(&lagging));
     Err(Failure::new(Exit::Failure, what, why).next("start all voters first, or pass --force"))
 }
 

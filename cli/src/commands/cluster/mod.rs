@@ -56,21 +56,22 @@ enum Action {
     Status,
     /// Checks that stopping a node keeps its partitions and the quorum available; exit code 3 if not
     SafeToStop(SafeToStop),
-    /// Describes the brokers' log directories and how much each partition takes
+    /// Shows the brokers' log directories and their disk usage
     LogDirs {
-        /// Every partition, not only the sums
+        /// Show each partition, not only the totals
         #[arg(short, long)]
         partitions: bool,
     },
-    /// Elects leaders: the preferred replicas, or others if there is no choice
+    /// Runs a preferred or unclean leader election
+    #[command(visible_alias = "elect-leaders")]
     Elect(Elect),
-    /// Moves partitions to other brokers
+    /// Reassigns partitions to other brokers
     Reassign(Reassign),
     /// Spreads the replicas and preferred leaders of all topics evenly over brokers and racks
     Balance(Balance),
     /// Moves replicas to another log directory of their broker
     Move(Move),
-    /// Shows or changes the levels of features that all nodes have agreed on
+    /// Shows or changes the cluster's feature levels
     Features(Features),
     /// Adds a controller to the quorum
     AddController(AddController),
@@ -82,24 +83,24 @@ enum Action {
     Decommission(Decommission),
     /// Removes the registration of a stopped broker that has no replicas
     Unregister(Unregister),
-    /// Of a running `klamm serve --nodes`: what each node of the process is doing
+    /// Shows the state of each node of a running `klamm serve --nodes`
     Nodes(Local),
-    /// Of a running `klamm serve --nodes`: ends a node as kill -9 would
+    /// Kills a node of `klamm serve --nodes`, like kill -9
     Kill(OneNode),
-    /// Of a running `klamm serve --nodes`: stops a node where it is, as SIGSTOP would
+    /// Pauses a node of `klamm serve --nodes`, like SIGSTOP
     Pause(OneNode),
-    /// Of a running `klamm serve --nodes`: ends a pause
+    /// Resumes a paused node of `klamm serve --nodes`
     Resume(OneNode),
-    /// Of a running `klamm serve --nodes`: ends a node in order
+    /// Shuts down a node of `klamm serve --nodes` cleanly
     Stop(OneNode),
-    /// Of a running `klamm serve --nodes`: starts a node again, on the data it has left
+    /// Restarts a stopped or killed node of `klamm serve --nodes` with its existing data
     Start(OneNode),
 }
 
 /// A node of a cluster on this machine.
 #[derive(Debug, Args)]
 struct OneNode {
-    /// Its id
+    /// The node id
     node: i32,
     #[command(flatten)]
     local: Local,
@@ -190,7 +191,7 @@ fn log_dirs(context: &Context, admin: &mut AdminSession, partitions: bool) -> Ou
         print_table(context, &["BROKER", "DIRECTORY", "PARTITIONS", "SIZE", "FREE"], rows.collect());
     }
     if !are_all {
-        say("a broker does not answer: its disks are missing");
+        say("a broker did not respond; its log directories are not shown");
     }
     Ok(())
 }

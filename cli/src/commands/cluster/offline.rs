@@ -39,13 +39,17 @@ impl Held {
     }
 
     /// In words, behind the broker's name.
-    fn words(self) -> String {
+    fn words(self, id: i32) -> String {
         match self {
-            Self::Unknown => "does not answer for it".to_owned(),
-            Self::Something => "has a copy".to_owned(),
-            Self::To(end, None) => format!("has the records below {end}"),
+            Self::Unknown => format!("The replica on broker {id} is unreachable."),
+            Self::Something => format!("Broker {id} has a replica."),
+            Self::To(0, None) => format!("The replica on broker {id} is empty."),
+            Self::To(end, None) => format!("The replica on broker {id} has log end offset {end}."),
             Self::To(end, Some(lost)) => {
-                format!("has lost the records from {end} to {} and later ones", lost - 1)
+                format!(
+                    "The replica on broker {id} has lost offsets {end} to {}, and any later ones.",
+                    lost - 1
+                )
             }
         }
     }
@@ -111,17 +115,20 @@ impl Offline {
     /// What an unclean election would cost, as far as anybody can tell.
     pub(super) fn cost(&self) -> String {
         let away = self.replicas.iter().any(|(_, held)| *held == Held::Unknown);
-        let unknown = if away { "; what brokers have that do not answer is lost, too" } else { "" };
+        let unknown =
+            if away { "; records that exist only on unreachable brokers would be lost" } else { "" };
         match self.goes_on_at() {
-            None => "nobody is there who could lead".to_owned(),
-            Some((id, None)) => format!("broker {id} would lead with what it has{unknown}"),
+            None => "no replica is available to become leader".to_owned(),
+            Some((id, None)) => format!("broker {id} would become leader with its current log{unknown}"),
             Some((id, Some(end))) if end < self.known_end() => format!(
-                "broker {id} would lead: {} records from offset {end} on are lost, or more{unknown}",
+                "broker {id} would become leader; at least {} records from offset {end} on would be \
+                     lost{unknown}",
                 self.known_end() - end
             ),
             Some((id, Some(end))) => {
                 format!(
-                    "broker {id} would lead with the records below {end}; nobody who answers has more{unknown}"
+                    "broker {id} would become leader with log end offset {end}; no reachable \
+                         replica has more records{unknown}"
                 )
             }
         }
@@ -159,16 +166,17 @@ pub(super) fn print(context: &Context, offline: &[Offline]) {
         return;
     }
     let rows = offline.iter().map(|it| {
-        let held = it.replicas.iter().map(|(id, held)| format!("{id} {}", held.words()));
-        vec![it.name.to_string(), held.collect::<Vec<_>>().join("; ")]
+        let held = it.replicas.iter().map(|(id, held)| held.words(*id));
+        vec![it.name.to_string(), held.collect::<Vec<_>>().join(" ")]
     });
     print_line("");
     print_table(context, &["WITHOUT LEADER", "REPLICAS"], rows.collect());
     print_line("");
     print_line(
-        "They wait for a broker that has everything. If none comes back, `klamm cluster elect --unclean --dry-run` says",
+        "These partitions are offline until a replica with all committed records returns. If none \
+             can return,",
     );
-    print_line("what it costs to go on without it.");
+    print_line("`klamm cluster elect --unclean --dry-run` shows what an unclean leader election would lose.");
 }
 
 #[cfg(test)]
@@ -185,16 +193,16 @@ mod tests {
         let damaged = Held::To(500, Some(2000));
         assert_eq!(
             cost(&[damaged]),
-            "broker 1 would lead: 1500 records from offset 500 on are lost, or more"
+            "broker 1 would become leader; at least 1500 records from offset 500 on would be lost"
         );
         assert_eq!(
             cost(&[Held::Unknown, damaged, Held::To(700, None)]),
-            "broker 2 would lead: 1500 records from offset 500 on are lost, or more; what brokers have that do not answer is lost, too"
+            "broker 2 would become leader; at least 1500 records from offset 500 on would be lost; records that exist only on unreachable brokers would be lost"
         );
         assert_eq!(
             cost(&[Held::To(7, None)]),
-            "broker 1 would lead with the records below 7; nobody who answers has more"
+            "broker 1 would become leader with log end offset 7; no reachable replica has more records"
         );
-        assert_eq!(cost(&[Held::Unknown]), "nobody is there who could lead");
+        assert_eq!(cost(&[Held::Unknown]), "no replica is available to become leader");
     }
 }

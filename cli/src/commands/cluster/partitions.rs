@@ -22,10 +22,10 @@ use crate::throttling;
 pub(super) struct Elect {
     /// Topics, or single partitions as TOPIC:PARTITION; all topics if none is given
     names: Vec<String>,
-    /// Where no replica that has everything is left, take one that may lack records: these are lost
+    /// If no in-sync or eligible replica is available, elect an out-of-sync one; this can lose records
     #[arg(long)]
     unclean: bool,
-    /// Elect nobody: show which partitions have no leader, and what it would cost to give them one
+    /// Show the offline partitions and the records that an election would lose; change nothing
     #[arg(long, requires = "unclean")]
     dry_run: bool,
 }
@@ -33,26 +33,26 @@ pub(super) struct Elect {
 /// Moves partitions to other brokers.
 #[derive(Debug, Args)]
 pub(super) struct Reassign {
-    /// Topics, or single partitions as TOPIC:PARTITION; with --list and --cancel, all that move if none is given
+    /// Topics, or single partitions as TOPIC:PARTITION; --list and --cancel default to all reassignments in progress
     names: Vec<String>,
-    /// The brokers that shall hold them, the preferred leader first. Several partitions are spread: each begins
-    /// with another one
+    /// The destination brokers, with the preferred leader first. For several partitions, the list is rotated to spread
+    /// the leaders
     #[arg(long, value_name = "BROKER,...", value_delimiter = ',', conflicts_with_all = ["list", "cancel"])]
     to: Vec<i32>,
-    /// Replicas of each partition; as many as it has if not given
+    /// Replication factor [default: the current one]
     #[arg(long, requires = "to")]
     replication_factor: Option<usize>,
-    /// Show what is being moved
+    /// List the reassignments in progress
     #[arg(long, conflicts_with = "cancel")]
     list: bool,
-    /// Leave what is being moved where it was
+    /// Cancel reassignments in progress and keep the original replicas
     #[arg(long)]
     cancel: bool,
-    /// Wait until everything has moved
+    /// Wait until the reassignment is complete
     #[arg(long, requires = "to")]
     wait: bool,
-    /// How fast partitions may be copied, in bytes per second of each broker. Holds until --unthrottle, or with --wait
-    /// until everything has moved
+    /// Limit replication to this many bytes per second for each broker, until --unthrottle or, with --wait, until the
+    /// reassignment is complete
     #[arg(long, value_name = "BYTES", requires = "to")]
     throttle: Option<u64>,
     /// Remove the throttles of the named topics or partitions, or all throttles
@@ -75,12 +75,12 @@ impl Elect {
         let results = admin.elect_leaders(kind, wanted.map(|replicas| replicas.into_keys().collect()))?;
         let word = |result: &Result<(), ApiError>| match result {
             Ok(()) => "elected".to_owned(),
-            Err(error) if error.code == ErrorCode::ELECTION_NOT_NEEDED => "led already".to_owned(),
+            Err(error) if error.code == ErrorCode::ELECTION_NOT_NEEDED => "election not needed".to_owned(),
             Err(error) => error.to_string(),
         };
         told(context, &results, word);
         let is_bad = |error: &ApiError| error.code != ErrorCode::ELECTION_NOT_NEEDED;
-        refused("not every leader was elected", results, is_bad)
+        refused("some elections failed", results, is_bad)
     }
 }
 
@@ -130,10 +130,10 @@ impl Reassign {
             let moving = admin.list_reassignments(wanted.map(|replicas| replicas.into_keys().collect()))?;
             let results = admin.reassign(moving.into_keys().map(|name| (name, None)).collect(), true)?;
             told(context, &results, |result| outcome_word(result, "cancelled"));
-            return refused("not everything was cancelled", results, |_| true);
+            return refused("some reassignments were not cancelled", results, |_| true);
         }
         let Some(wanted) = wanted.filter(|_| !self.to.is_empty()) else {
-            let why = "a move needs topics or partitions, and --to";
+            let why = "topics or partitions, and --to, are required";
             return Err(Failure::new(Exit::Usage, "cannot reassign", why)
                 .next("for example `klamm cluster reassign my-topic --to 1,2,3`, or --list"));
         };
@@ -162,7 +162,7 @@ impl Reassign {
         if waits && !context.is_json() {
             print_line(&format!("{} reassigned.", counted(results.len(), "partition")));
         }
-        refused("not every reassignment was started", results, |_| true)
+        refused("some reassignments were not started", results, |_| true)
     }
 
     /// Each partition begins with another broker, so that leaderships are spread.
@@ -173,7 +173,7 @@ impl Reassign {
         let target = |(at, (name, replicas)): (usize, (&TopicPartition, &Vec<i32>))| {
             let count = self.replication_factor.unwrap_or(replicas.len());
             if count == 0 || count > self.to.len() {
-                let why = format!("{name} needs {count} brokers, and --to names {}", self.to.len());
+                let why = format!("{name} needs {count} brokers, but --to lists {}", self.to.len());
                 return Err(Failure::new(Exit::Usage, "cannot reassign", why));
             }
             let brokers = self.to.iter().cycle().skip(at % self.to.len()).take(count);
@@ -205,8 +205,8 @@ pub(super) fn chosen(
             Ok(partition) => Ok((Str::from(topic), Some(partition))),
             Err(_) => Err(Failure::new(
                 Exit::Usage,
-                format!("`{name}` is no partition"),
-                "it must be TOPIC:PARTITION",
+                format!("invalid partition `{name}`"),
+                "expected TOPIC:PARTITION",
             )),
         },
         None => Ok((Str::from(name.as_str()), None)),
@@ -222,8 +222,12 @@ pub(super) fn chosen(
     for (topic, only) in wanted {
         let partitions = &described[&topic].partitions;
         if let Some(missing) = only.filter(|index| !partitions.contains_key(index)) {
-            let why = format!("{topic} has {} partitions, counted from 0", partitions.len());
-            return Err(Failure::new(Exit::Failure, format!("there is no partition {topic}:{missing}"), why));
+            let why = format!("{topic} has {} partitions, numbered from 0", partitions.len());
+            return Err(Failure::new(
+                Exit::Failure,
+                format!("partition {topic}:{missing} does not exist"),
+                why,
+            ));
         }
         let meant = partitions.iter().filter(|(index, _)| only.is_none_or(|only| only == **index));
         found.extend(meant.map(|(index, partition)| {
@@ -247,7 +251,7 @@ fn list(context: &Context, admin: &mut AdminSession, wanted: Option<BTreeSet<Top
         };
         print_json(&moving.iter().map(entry).collect::<Value>());
     } else if moving.is_empty() {
-        print_line("Nothing is being moved.");
+        print_line("No reassignment is in progress.");
     } else {
         let row = |(name, moving): (&TopicPartition, &Reassignment)| {
             let sets = [&moving.replicas, &moving.adding, &moving.removing];

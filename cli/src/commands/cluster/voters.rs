@@ -17,7 +17,7 @@ use crate::render::{joined, print_json, print_line};
 /// Gives a controller a vote.
 #[derive(Debug, Args)]
 pub(super) struct AddController {
-    /// The server.properties of the controller: its id, its listeners, and the directory that has its id
+    /// The controller's server.properties, which gives its node id, listeners and metadata directory
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
 }
@@ -25,7 +25,7 @@ pub(super) struct AddController {
 /// Takes a controller's vote.
 #[derive(Debug, Args)]
 pub(super) struct RemoveController {
-    /// Its node id
+    /// The controller's node id
     id: i32,
     /// Its directory id; by default the one that the quorum has recorded
     #[arg(long, value_name = "ID")]
@@ -43,7 +43,8 @@ impl AddController {
         added.map_err(|error| {
             let what = format!("cannot add controller {id} to the quorum");
             Failure::new(Exit::Failure, what, error).next(
-                "it has to run and to have caught up: `klamm kafka-metadata-quorum describe --replication`",
+                "it must be running and caught up; check with `klamm kafka-metadata-quorum describe \
+                     --replication`",
             )
         })?;
         told(context, "votes now", &format!("Added controller {id} to the quorum."), id, directory);
@@ -56,8 +57,8 @@ impl RemoveController {
         let what = || format!("cannot remove controller {} from the quorum", self.id);
         let directory = match &self.directory_id {
             Some(text) => Uuid::from_base64(text).ok_or_else(|| {
-                let why = "a directory id is 22 characters of the base64 url alphabet";
-                Failure::new(Exit::Usage, format!("`{text}` is no directory id"), why)
+                let why = "a directory id is 22 characters of URL-safe base64";
+                Failure::new(Exit::Usage, format!("invalid directory id `{text}`"), why)
             })?,
             None => {
                 let quorum = admin.describe_quorum()?;
@@ -96,7 +97,7 @@ pub(super) fn check_removal(liveness: &Liveness, id: i32, what: &str) -> Outcome
             Failure::new(Exit::Failure, what, "it is the only voter").next("add another controller first")
         );
     }
-    let why = format!("the remaining voters would have no majority (down or behind: {})", joined(&lagging));
+    let why = format!("the remaining voters would have no majority (down or lagging: {})", joined(&lagging));
     Err(Failure::new(Exit::Failure, what, why).next("start, replace or remove those voters first"))
 }
 

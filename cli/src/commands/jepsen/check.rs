@@ -25,20 +25,20 @@ A history is a stream of events, in Jepsen's EDN or as JSON, one map per event:
   {\"process\":0,\"type\":\"ok\",\"f\":\"send\",\"value\":[[\"send\",\"x\",[5,17]]]}
   {:process 1, :type :ok, :f :poll, :value [[:poll {\"x\" [[5 17]]}]]}
 
-What the cluster had promised decides which lost records are violations. Without options, nothing
-that was acknowledged may be lost. The faults that have happened can be given here or stand in the
-history, as operations power-loss, unclean-election, failover and disks-lost: those excuse what was
-acknowledged before them, the options excuse everything. docs/simulate/jepsen.md has the format, every
-anomaly with an example, and the contract.";
+The cluster's guarantees determine which lost records are violations. By default, no acknowledged
+record may be lost. Faults can be given as options, or in the history as the operations power-loss,
+unclean-election, failover and disks-lost. A fault in the history applies to records acknowledged
+before it; an option applies to all records. docs/simulate/jepsen.md describes the format, the
+anomalies and the contract.";
 
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_HELP)]
 pub(super) struct Check {
-    /// The history; - is stdin
+    /// The history file; - for stdin
     file: PathBuf,
     #[command(flatten)]
     judging: Judging,
-    /// Writes a page that shows what was found into this directory; the history has to be a file
+    /// Write an HTML report to this directory; the history must be a file
     #[arg(long, value_name = "DIRECTORY")]
     report: Option<PathBuf>,
 }
@@ -48,77 +48,77 @@ pub(super) struct Check {
 pub(super) struct Judging {
     #[command(flatten)]
     pub(super) promise: Promise,
-    /// Never takes this anomaly for a violation; may be given several times
+    /// Never treat this anomaly as a violation; may be repeated
     #[arg(long, value_name = "ANOMALY", value_parser = anomaly)]
     pub(super) allow: Vec<Anomaly>,
-    /// Always takes this anomaly for a violation; may be given several times
+    /// Always treat this anomaly as a violation; may be repeated
     #[arg(long, value_name = "ANOMALY", value_parser = anomaly)]
     forbid: Vec<Anomaly>,
-    /// How many findings of each anomaly are told; all are counted
+    /// Maximum number of findings to print for each anomaly; all are counted
     #[arg(long, value_name = "COUNT", default_value_t = Rules::default().findings_max)]
     findings: usize,
-    /// How many records are remembered; beyond that, those that are settled are forgotten
+    /// Maximum number of records in memory; above it, fully checked records are discarded
     #[arg(long, value_name = "COUNT", default_value_t = Bounds::default().records)]
     records_max: usize,
-    /// How many operations with several records are remembered for the search for cycles
+    /// Maximum number of multi-record operations to keep for cycle detection
     #[arg(long, value_name = "COUNT", default_value_t = Bounds::default().transactions)]
     transactions_max: usize,
 }
 
 /// What the cluster had promised, and what has happened to it.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "What was promised, and what has happened")]
+#[command(next_help_heading = "Guarantees and faults")]
 pub(super) struct Promise {
-    /// What producers waited for
+    /// The producers' acks setting
     #[arg(long, value_enum, default_value_t = AcksOption::All)]
     pub(super) acks: AcksOption,
-    /// The brokers' flush policy; Apache Kafka's is written
+    /// The brokers' flush policy; Apache Kafka's default is written
     #[arg(long, value_enum, default_value_t = FlushOption::Synced)]
     pub(super) flush: FlushOption,
     /// min.insync.replicas of the topics [default: 1, and 2 for `run --nodes` with three or more]
     #[arg(long, value_name = "COUNT")]
     pub(super) min_insync_replicas: Option<u32>,
-    /// So many nodes had no power at the same time
+    /// This many nodes lost power at the same time
     #[arg(long, value_name = "NODES")]
     power_loss: Option<u32>,
-    /// A replica that was not in sync was elected
+    /// An unclean leader election took place
     #[arg(long)]
     unclean_election: bool,
-    /// Leaders changed
+    /// A leader change took place
     #[arg(long)]
     failover: bool,
-    /// All disks that held a synced copy are lost
+    /// All disks with a synced copy were lost
     #[arg(long)]
     disks_lost: bool,
-    /// Consumers commit their offsets in the transactions that process what they have polled
+    /// Require exactly-once processing: consumers commit their offsets in transactions
     #[arg(long)]
     pub(super) exactly_once: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum AcksOption {
-    /// Everyone in sync
+    /// All in-sync replicas
     All,
-    /// The leader
+    /// The leader only
     #[value(name = "1")]
     Leader,
-    /// Nobody
+    /// No acknowledgement
     #[value(name = "0")]
     None,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum FlushOption {
-    /// Acknowledged when disks have it
+    /// Acknowledged after the sync to disk
     Synced,
-    /// Acknowledged when the operating system has it
+    /// Acknowledged from the page cache
     Written,
 }
 
 fn anomaly(name: &str) -> Result<Anomaly, String> {
     Anomaly::from_name(name).ok_or_else(|| {
         let known: Vec<&str> = Anomaly::all().map(Anomaly::name).collect();
-        format!("there is no such anomaly; there are {}", known.join(", "))
+        format!("unknown anomaly; expected one of {}", known.join(", "))
     })
 }
 
@@ -158,8 +158,9 @@ impl Judging {
             let may_lose = matches!(self.promise.flush, FlushOption::Written);
             if may_lose && verdict.is_valid() && !report::has_lost(&verdict) {
                 print_line(
-                    "No acknowledged record was lost this time. With flush policy written that takes a loss of power of \
-                     min.insync.replicas nodes at once: try again, or for longer.",
+                    "No acknowledged record was lost in this run. With the flush policy written, a \
+                         loss requires min.insync.replicas nodes to lose power at the same time. Try \
+                         again, or run for longer.",
                 );
             }
         }
@@ -186,10 +187,10 @@ impl Judging {
 
     /// The verdict, and the faults that the run enabled but did not inject in time.
     fn verdict(&self, file: &Path, context: &Context) -> Result<(Verdict, Vec<String>), Failure> {
-        let what = || format!("cannot judge {}", file.display());
+        let what = || format!("cannot check {}", file.display());
         let read = AtomicU64::new(0);
         let (source, length) = open(file)?;
-        let bar = progress_bar(context, length, "{bar:30} {percent}%  {msg}  {eta} to go");
+        let bar = progress_bar(context, length, "{bar:30} {percent}%  {msg}  {eta} left");
         let mut reader = Reader::new(Counted { source, read: &read });
         let mut checker = Checker::new(self.options());
         let mut op = Op::default();
@@ -216,10 +217,9 @@ impl Judging {
 /// Reads the history once more, and draws it.
 fn save_page(directory: &Path, file: &Path, verdict: &Verdict, untested: Option<&str>) -> Outcome {
     make_report_directory(directory)?;
-    let what = || format!("cannot show {}", file.display());
-    let again = File::open(file).map_err(|error| {
-        Failure::new(Exit::Usage, what(), error).next("write the history into a file first")
-    })?;
+    let what = || format!("cannot write a report for {}", file.display());
+    let again = File::open(file)
+        .map_err(|error| Failure::new(Exit::Usage, what(), error).next("save the history to a file first"))?;
     let (mut reader, mut op, mut gathered) = (Reader::new(again), Op::default(), Gathered::default());
     while reader.read(&mut op).map_err(|error| unreadable(what(), error))? {
         gathered.push(&op);

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use klamm_jepsen::account::{Account, Accountant};
+use klamm_jepsen::contract::reason_key;
 use klamm_jepsen::history::{Op, Reader};
 use klamm_jepsen::{Checker, Options, Verdict};
 use serde_json::{Value, json};
@@ -17,22 +18,22 @@ use crate::pages::comparison::{self, Judged};
 use crate::render::{print_json, print_line, print_table, progress_bar};
 
 const COMPARE_HELP: &str = "\
-Make the histories with the same faults, and compare them:
+Record the histories with the same faults, then compare them:
 
   klamm jepsen run --nodes 3 --seed 7 --write-back 30 --history klamm.jsonl
   klamm jepsen run --nodes 3 --seed 7 --write-back 30 --history kafka.jsonl --broker jepsen/brokers/apache-kafka
   klamm jepsen compare klamm.jsonl kafka.jsonl --report out
 
-Systems are called as their files are. What each had promised stands in its history; the options say it
-for histories that do not. The exit code is 3 if one of them has broken a promise.";
+Each system is named after its file. Its guarantees are read from its history; the options apply to
+histories that do not state them. The exit code is 3 if a system violated a guarantee.";
 
 #[derive(Debug, Args)]
 #[command(after_help = COMPARE_HELP)]
 pub(super) struct Compare {
-    /// The histories
+    /// The history files
     #[arg(required = true, num_args = 2..=6, value_name = "HISTORY")]
     files: Vec<PathBuf>,
-    /// Writes a page with everything on one time axis into this directory
+    /// Write an HTML report with all systems on one time axis to this directory
     #[arg(long, value_name = "DIRECTORY")]
     report: Option<PathBuf>,
     #[command(flatten)]
@@ -74,8 +75,8 @@ impl Compare {
         if broken.is_empty() {
             return Ok(());
         }
-        let next = "`klamm jepsen check` names each violation";
-        Err(Failure::new(Exit::Violation, "promises were broken", format!("by {}", broken.join(", ")))
+        let next = "`klamm jepsen check` lists each violation";
+        Err(Failure::new(Exit::Violation, "guarantees were violated", format!("by {}", broken.join(", ")))
             .next(next))
     }
 
@@ -94,7 +95,7 @@ impl Compare {
         read(file, context, |op| {
             checker
                 .push(op)
-                .map_err(|error| Failure::new(Exit::Usage, format!("cannot judge {}", file.display()), error))
+                .map_err(|error| Failure::new(Exit::Usage, format!("cannot check {}", file.display()), error))
         })?;
         Ok((account, checker.verdict()))
     }
@@ -105,7 +106,7 @@ fn read(file: &Path, context: &Context, mut take: impl FnMut(&Op) -> Outcome) ->
     if length.is_none() {
         let what = format!("cannot compare {}", file.display());
         return Err(
-            Failure::new(Exit::Usage, what, "it has to be read twice").next("write it into a file first")
+            Failure::new(Exit::Usage, what, "the history must be read twice").next("save it to a file first")
         );
     }
     let bar = progress_bar(context, None, "{spinner} {msg}");
@@ -113,7 +114,7 @@ fn read(file: &Path, context: &Context, mut take: impl FnMut(&Op) -> Outcome) ->
     let (mut reader, mut op) = (Reader::new(source), Op::default());
     while reader
         .read(&mut op)
-        .map_err(|error| unreadable(format!("cannot judge {}", file.display()), error))?
+        .map_err(|error| unreadable(format!("cannot check {}", file.display()), error))?
     {
         take(&op)?;
     }
@@ -141,6 +142,7 @@ fn object(judged: &Judged) -> Value {
         let times = account.faults.iter().filter(|struck| struck.name == fault).count();
         json!({ "fault": fault, "times": times, "away_longest_ms": longest / 1_000_000, "away_ms": all / 1_000_000 })
     });
+    let lost_allowed = account.lost_allowed.iter().map(|(reason, count)| (reason_key(reason), *count));
     json!({
         "name": name,
         "system": account.system,
@@ -150,7 +152,7 @@ fn object(judged: &Judged) -> Value {
         "refused": account.refused,
         "unknown": account.unknown,
         "lost": account.lost,
-        "lost_allowed": account.lost_allowed,
+        "lost_allowed": lost_allowed.collect::<Value>(),
         "unread": account.unread,
         "doubled": account.doubled,
         "ended": account.ended.len(),

@@ -41,30 +41,32 @@ const CLIENT: &str = "klamm-jepsen-nemesis";
 
 /// A cluster of its own for a run.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "A cluster of real processes")]
+#[command(next_help_heading = "Local cluster with fault injection")]
 pub(super) struct NodesOptions {
-    /// Starts so many nodes for this run, breaks them while clients work, and ends them
+    /// Start this many nodes for the run, inject faults while the clients work, and stop the nodes at the end
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=9), conflicts_with = "bootstrap_server")]
     nodes: Option<u8>,
-    /// Nodes are processes of this command, and not of klamm: Apache Kafka, or any broker that speaks its protocol. Words in braces
-    /// stand for what differs between nodes; {properties} is a server.properties, and the last argument if it stands nowhere
+    /// Start each node with this command instead of klamm, to test Apache Kafka or another compatible broker.
+    /// Placeholders in braces are replaced for each node; {properties} is the server.properties file, and is appended
+    /// if the command does not contain it
     #[arg(long, value_name = "COMMAND", value_parser = broker, requires = "nodes")]
     broker: Option<Broker>,
-    /// What is done to them: kill, pause, partition, clock, disk-full, disk-error, power-loss, damage; `none` leaves them
-    /// alone [default: all that can be had here]
-    #[arg(long, value_name = "FAULT,...", value_delimiter = ',', value_parser = fault, requires = "nodes")]
+    /// Faults to inject: kill, pause, partition, clock, disk-full, disk-error, power-loss, damage, or `none` [default:
+    /// all that this machine supports]
+    #[arg(long, visible_alias = "faults", value_name = "FAULT,...", value_delimiter = ',', value_parser = fault, requires = "nodes")]
     nemesis: Vec<Chosen>,
-    /// The same seed draws the same faults in the same order; when they strike and what comes of them is up to the cluster,
-    /// too [default: drawn, and told]
+    /// Random seed for the faults and their order; their timing and effects also depend on the cluster [default:
+    /// random, and printed]
     #[arg(long, requires = "nodes")]
     seed: Option<u64>,
-    /// Keys of server.properties for all nodes, over those that this command sets
+    /// A properties file for all nodes; overrides the generated settings
     #[arg(long, value_name = "FILE", requires = "nodes")]
     config: Option<PathBuf>,
-    /// Disks write back what is older, as Linux does after 30 s; without it, a loss of power leaves only what was synced, and little else
+    /// Write unsynced data to disk after this time, as Linux does after 30 s; without it, a power loss discards nearly
+    /// all unsynced data
     #[arg(long, value_name = "SECONDS", requires = "nodes", value_parser = clap::value_parser!(u64).range(1..=3600))]
     write_back: Option<u64>,
-    /// Leaves what the nodes have written and said in this directory, which must be empty
+    /// Keep the nodes' data and logs in this directory, which must be empty
     #[arg(long, value_name = "DIRECTORY", requires = "nodes")]
     keep: Option<PathBuf>,
 }
@@ -101,7 +103,7 @@ impl NodesOptions {
         let replicas = count.min(REPLICAS);
         let min_isr = *promise.min_insync_replicas.get_or_insert(if replicas == REPLICAS { 2 } else { 1 });
         if min_isr > replicas.into() {
-            let why = format!("topics have {replicas} replicas, and {min_isr} would have to be in sync");
+            let why = format!("the replication factor is {replicas}, but min.insync.replicas is {min_isr}");
             return Err(Failure::new(Exit::Usage, what, why).next("lower --min-insync-replicas"));
         }
         let seed = self.seed.unwrap_or_else(|| entropy().below(1_000_000));
@@ -135,8 +137,12 @@ impl NodesOptions {
         if let Some(lacking) =
             cluster.lacking().iter().find(|it| it.faults.iter().any(|it| faults.contains(it)))
         {
-            return Err(failed(format!("{} cannot be had here: {}", names(&lacking.faults), lacking.why))
-                .next("choose other faults with --nemesis"));
+            return Err(failed(format!(
+                "cannot inject {} on this machine: {}",
+                names(&lacking.faults),
+                lacking.why
+            ))
+            .next("choose other faults with --nemesis"));
         }
         let servers = cluster.addresses().iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let timeout = u32::try_from(WHOLE_MAX.as_millis()).expect("some minutes at most");
@@ -158,7 +164,7 @@ impl NodesOptions {
             ("--keep", self.keep.is_some()),
         ];
         let Some((option, _)) = given.into_iter().find(|(_, is_given)| *is_given) else { return Ok(()) };
-        let why = "only a run with nodes of its own can do that";
+        let why = "it applies only to nodes that this command starts";
         let next = "use --nodes 3 instead of --bootstrap-server";
         Err(Failure::new(Exit::Usage, format!("{option} needs --nodes"), why).next(next))
     }
@@ -199,7 +205,7 @@ impl Nodes {
         }
         let faults = if self.faults.is_empty() { "none".to_owned() } else { names(&self.faults) };
         let nodes = counted(count, "node");
-        eprintln!("{nodes} of {}, faults: {faults}; --seed {} draws them again", self.system, self.seed);
+        eprintln!("{nodes} of {}, faults: {faults}; repeat them with --seed {}", self.system, self.seed);
         for lacking in self.cluster.lacking() {
             eprintln!("not covered: {}; {}", names(&lacking.faults), lacking.why);
         }
@@ -211,10 +217,9 @@ impl Nodes {
         let mut admin = None;
         loop {
             if let Some(Ended { node, words, .. }) = self.cluster.look().first() {
-                let what = format!("node {node} has ended");
-                return Err(
-                    Failure::new(Exit::Failure, what, words).next("--keep shows what the others have said")
-                );
+                let what = format!("node {node} has exited");
+                return Err(Failure::new(Exit::Failure, what, words)
+                    .next("use --keep to see the logs of the other nodes"));
             }
             match &mut admin {
                 None if TcpStream::connect(self.cluster.addresses()[0]).is_ok() => {
@@ -232,7 +237,7 @@ impl Nodes {
             if Instant::now() > end {
                 let why = format!("it is not ready after {} s", WHOLE_MAX.as_secs());
                 return Err(Failure::new(Exit::Failure, "cannot use the cluster", why)
-                    .next("--keep shows what the nodes have said"));
+                    .next("use --keep to see the logs of the nodes"));
             }
             patience.rest(Duration::from_millis(100))?;
         }
@@ -281,14 +286,14 @@ impl Trouble {
         let mut patience = Patience::new()?;
         drop(stop);
         let (mut nemesis, ended) = thread.join().expect("the nemesis does not panic");
-        let failed = |why: String| Failure::new(Exit::Failure, "cannot go on with the cluster", why);
+        let failed = |why: String| Failure::new(Exit::Failure, "cannot continue the run", why);
         ended.map_err(failed)?;
         teller.note("failover", Atom::Nil);
         let untested = nemesis.untested();
         if !untested.is_empty() {
             teller.note(account::NOT_TESTED, Atom::from(names(&untested).as_str()));
         }
-        teller.bar.set_message("waiting until all replicas are in sync; Ctrl-C ends at once");
+        teller.bar.set_message("waiting until all replicas are in sync; press Ctrl-C to stop immediately");
         // Nobody may listen yet, if all have lost their power and take their time to start.
         let mut admin = AdminSession::quiet(&options.within_ms(Some(LOOK_MS)), CLIENT)?;
         let end = Instant::now() + WHOLE_MAX;
@@ -323,13 +328,13 @@ impl Healed {
         // Whoever cannot be started again now has ended, and that is told.
         let _ = nemesis.tend(|happening| teller.tell(happening));
         let (summary, cluster) = nemesis.finish();
-        cluster.close().map_err(|why| Failure::new(Exit::Failure, "cannot end the cluster", why))?;
+        cluster.close().map_err(|why| Failure::new(Exit::Failure, "cannot stop the cluster", why))?;
         let counts = summary.faults.iter().map(|(fault, count)| format!("{count} {fault}"));
         let counts = counts.collect::<Vec<_>>().join(", ");
         teller.say(&format!("faults: {}", if counts.is_empty() { "none" } else { &counts }));
         if let Some(Ended { node, words, .. }) = summary.unexplained.first() {
             let what = format!(
-                "{} ended by themselves, node {node} first",
+                "nodes exited unexpectedly {}, first node {node}",
                 counted(summary.unexplained.len(), "time")
             );
             return Err(Failure::new(Exit::Violation, what, words));
@@ -360,12 +365,12 @@ impl Teller {
             }
             Happening::Healed(fault) => {
                 self.note(account::HEAL, Atom::from(fault.name()));
-                self.say(&format!("{fault} is over"));
+                self.say(&format!("{fault} healed"));
             }
             Happening::PowerLost(nodes) => self.note("power-loss", Atom::Int(nodes.into())),
             Happening::Ended(Ended { node, words, .. }) => {
                 self.note(account::ENDED, Atom::from(format!("node {node}: {words}").as_str()));
-                self.say(&format!("node {node} has ended: {words}"));
+                self.say(&format!("node {node} has exited: {words}"));
             }
         }
     }
@@ -387,11 +392,11 @@ fn lagging(admin: &mut AdminSession) -> Result<Vec<String>, Failure> {
     let mut lagging = Vec::new();
     for (name, topic) in admin.describe_topics(None)? {
         let topic =
-            topic.map_err(|error| Failure::new(Exit::Failure, format!("cannot see {name}"), error))?;
+            topic.map_err(|error| Failure::new(Exit::Failure, format!("cannot describe {name}"), error))?;
         for (index, partition) in &topic.partitions {
             if partition.leader.is_none() || partition.isr.len() < partition.replicas.len() {
                 lagging.push(format!(
-                    "{name}-{index} has only [{}] in sync",
+                    "the ISR of {name}-{index} is only [{}]",
                     crate::render::joined(&partition.isr)
                 ));
             }
@@ -412,7 +417,7 @@ struct Patience {
 
 impl Patience {
     fn new() -> Result<Self, Failure> {
-        let failed = |error| Failure::new(Exit::Failure, "cannot wait for signals", error);
+        let failed = |error| Failure::new(Exit::Failure, "cannot install signal handlers", error);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let inside = runtime.enter();
         let signals = Signals::new().map_err(failed)?;

@@ -14,7 +14,7 @@ use crate::exit::{Exit, Failure, Outcome};
 /// A cluster of its own for a run.
 #[derive(Clone, Debug, Args)]
 pub(super) struct NodesOptions {
-    /// Starts so many nodes for this run; only on Linux
+    /// Start this many nodes for the run; Linux only
     #[arg(long, value_name = "N")]
     nodes: Option<u8>,
 }
@@ -76,6 +76,6 @@ impl Healed {
 }
 
 fn needs_linux() -> Failure {
-    let next = "start a cluster with `klamm serve --nodes 3`, and name it with --bootstrap-server";
-    Failure::new(Exit::Failure, "cannot start nodes", "that needs Linux").next(next)
+    let next = "start a cluster with `klamm serve --nodes 3`, and specify it with --bootstrap-server";
+    Failure::new(Exit::Failure, "cannot start nodes", "--nodes requires Linux").next(next)
 }

@@ -45,15 +45,15 @@ const PIPELINE_RECORDS_MAX: usize = 50;
 const LATEST: i64 = -1;
 
 const RUN_HELP: &str = "\
-Any Kafka-compatible cluster will do. A new topic is created and left there. Producers send one
-record at a time, each to a partition by chance; consumers read all partitions; subscribers share
-them in a group. Break the cluster while it runs. At the end, or with Ctrl-C, everything is read
-back, and the history is judged as `klamm jepsen check` does; a second Ctrl-C ends at once. Say with
-the options below what was promised and what you have done to it.
+Works with any Kafka-compatible cluster. The run creates a topic and does not delete it. Producers
+send one record at a time to random partitions; consumers read all partitions; subscribers share
+them in a consumer group. Inject your own faults during the run. At the end, or after Ctrl-C, all
+records are read back and the history is checked as by `klamm jepsen check`; a second Ctrl-C stops
+immediately. Use the options to state the cluster's guarantees and the faults that you injected.
 
-With --nodes 3 the run has a cluster of its own, real processes that are killed, paused, cut off
-from each other, and lose their disks' room, health and power, as --seed says. What has happened
-decides what may be lost, with --flush and --acks. The second of these loses acknowledged records:
+With --nodes 3, the run starts its own cluster of real processes and injects faults chosen by --seed:
+kills, pauses, network partitions, disk faults and power losses. These faults, --flush and --acks
+determine which data loss is allowed. The second command loses acknowledged records:
 
   klamm jepsen run --nodes 3
   klamm jepsen run --nodes 3 --nemesis power-loss --flush written";
@@ -63,41 +63,41 @@ decides what may be lost, with --flush and --acks. The second of these loses ack
 pub(super) struct Run {
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// How long clients work [default: 10; with --nodes, 15 for each kind of fault, and at least 60]
+    /// Duration of the workload [default: 10; with --nodes, 15 for each kind of fault, and at least 60]
     #[arg(long)]
     seconds: Option<u64>,
-    /// Partitions of the topic
+    /// Number of partitions
     #[arg(long, default_value_t = 4)]
     partitions: i32,
-    /// Replicas of each partition; the cluster's default if not given
+    /// Replication factor; -1 for the cluster's default
     #[arg(long, default_value_t = -1, allow_negative_numbers = true)]
     replication_factor: i16,
-    /// Producers, each a process that sends one record after the other
+    /// Number of producers; each sends one record at a time
     #[arg(long, default_value_t = 4)]
     producers: u32,
-    /// Consumers that read all partitions
+    /// Number of consumers that read all partitions
     #[arg(long, default_value_t = 2)]
     consumers: u32,
-    /// Consumers that share the partitions in a group
+    /// Number of consumers that share the partitions in a consumer group
     #[arg(long, default_value_t = 2)]
     subscribers: u32,
-    /// Producers that send some records at once, in a transaction
-    #[arg(long, default_value_t = 0)]
+    /// Number of transactional producers
+    #[arg(long, visible_alias = "transactional-producers", default_value_t = 0)]
     transactors: u32,
-    /// Workers that share the partitions in a group and write one record for each to a second topic, in one transaction with
-    /// their offsets; every record must be processed exactly once
+    /// Number of consume-transform-produce workers, which write to a second topic and commit their offsets in the same
+    /// transaction; every record must be processed exactly once
     #[arg(long, default_value_t = 0)]
     pipelines: u32,
-    /// The highest transaction.version that is spoken: 1 is the protocol before KIP-890
+    /// The highest transaction.version to use; 1 is the protocol before KIP-890
     #[arg(long, value_name = "VERSION", default_value_t = 2, value_parser = clap::value_parser!(i16).range(1..=2))]
     transaction_version: i16,
-    /// Records per second, all producers together; as fast as they are acknowledged if not given
+    /// Total records per second of all producers [default: no limit]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
-    /// Where the history goes
+    /// Output file for the history
     #[arg(long, value_name = "FILE", default_value = "klamm-history.jsonl")]
     history: PathBuf,
-    /// Writes a page that shows what was found into this directory
+    /// Write an HTML report to this directory
     #[arg(long, value_name = "DIRECTORY")]
     report: Option<PathBuf>,
     #[command(flatten)]
@@ -141,7 +141,7 @@ impl Run {
         })?;
         let mut judging = self.judging.clone();
         if !is_complete {
-            tracing::warn!("not everything could be read back, so records that nobody has seen say nothing");
+            tracing::warn!("the final read was incomplete, so unseen records do not count as violations");
             judging.allow.push(Anomaly::Unseen);
         }
         if !context.is_json() {
@@ -155,7 +155,10 @@ impl Run {
         }
         verdict.and(survived)?;
         let Some(first) = unprocessed.first() else { return Ok(()) };
-        let what = format!("{} records were never processed, and the group is past them", unprocessed.len());
+        let what = format!(
+            "{} records were never processed, but the group's committed offsets are past them",
+            unprocessed.len()
+        );
         Err(Failure::new(Exit::Violation, what, format!("the first one is {first}")))
     }
 
@@ -214,10 +217,10 @@ impl Run {
         admin.runtime.block_on(async {
             // Whoever waits for an answer gets it, or gives up in time.
             let _ = stop.send(true);
-            bar.set_message("waiting for the last answers; Ctrl-C ends at once");
+            bar.set_message("waiting for the last responses; press Ctrl-C to stop immediately");
             until_interrupted(async { while tasks.join_next().await.is_some() {} }).await
         })?;
-        bar.set_message("reading everything back; Ctrl-C ends at once");
+        bar.set_message("reading all records back; press Ctrl-C to stop immediately");
         let mut read_back = BTreeSet::new();
         // Without the ends nobody knows what was to be read, and the history is judged all the same.
         let is_complete = match self.ends(admin, &cluster, &shared) {
@@ -366,7 +369,7 @@ async fn wait(time: Duration, shared: &Shared, bar: &ProgressBar) -> Outcome {
 }
 
 fn signals() -> Result<Signals, Failure> {
-    Signals::new().map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))
+    Signals::new().map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))
 }
 
 fn pipeline_group(topic: &Str) -> Str {
@@ -392,8 +395,8 @@ fn unprocessed(
 
 /// How a run ends that nobody waits for.
 pub(super) fn interrupted() -> Failure {
-    let next = "`klamm jepsen check` judges what was written down";
-    Failure::new(Exit::Interrupted, "stopped at once", "there is no verdict").next(next)
+    let next = "check the recorded history with `klamm jepsen check`";
+    Failure::new(Exit::Interrupted, "stopped immediately", "the history was not checked").next(next)
 }
 
 /// The second Ctrl-C ends the run; what was written down until then is in the file.

@@ -99,11 +99,11 @@ async fn transaction(shared: &Shared, client: &mut Client<Producer>, process: i6
                 break if committed { Kind::Ok } else { Kind::Fail };
             }
             Some(ProducerOutcome::TransactionFailed { error, is_fatal: false, .. }) => {
-                tracing::info!(%error, "a transaction has to be aborted");
+                tracing::info!(%error, "a transaction must be aborted");
                 client.command(ProducerCommand::EndTransaction { commits: false }).await;
             }
             Some(ProducerOutcome::TransactionFailed { error, maybe_committed, .. }) => {
-                tracing::info!(%error, maybe_committed, "a producer of transactions has ended");
+                tracing::info!(%error, maybe_committed, "a transactional producer has stopped");
                 has_ended = true;
                 break if maybe_committed { Kind::Info } else { Kind::Fail };
             }
@@ -162,12 +162,12 @@ pub(super) async fn process(shared: Arc<Shared>, connect: impl Fn() -> Client<Pi
                     shared.acknowledged.fetch_add(count, Ordering::Relaxed);
                 }
                 PipelineOutcome::Aborted { error, .. } => {
-                    tracing::info!(%error, "an input is processed again");
+                    tracing::info!(%error, "an input record is processed again");
                     let Some((_, _, sends)) = open.take() else { continue };
                     shared.note(op(&shared, Kind::Fail, process, &[], &sends, &[]));
                 }
                 PipelineOutcome::Failed { error, in_doubt } => {
-                    tracing::info!(%error, ?in_doubt, "a pipeline has ended");
+                    tracing::info!(%error, in_doubt = in_doubt.is_some(), "a pipeline has stopped");
                     if let Some((input, records, sends)) = open.take() {
                         let is_unknown = in_doubt == Some(input);
                         let kind = if is_unknown { Kind::Info } else { Kind::Fail };
@@ -178,7 +178,7 @@ pub(super) async fn process(shared: Arc<Shared>, connect: impl Fn() -> Client<Pi
                     }
                     break;
                 }
-                PipelineOutcome::Error(error) => tracing::info!(%error, "a pipeline is in trouble"),
+                PipelineOutcome::Error(error) => tracing::info!(%error, "a pipeline reported an error"),
                 PipelineOutcome::Closed => break,
             }
         }

@@ -343,7 +343,7 @@ async fn answer(
                 | ConsumerOutcome::Revoked(partitions)
                 | ConsumerOutcome::Lost(partitions),
             ) => moved.extend(partitions),
-            Some(ConsumerOutcome::Error(error)) => tracing::info!(%error, "a consumer is in trouble"),
+            Some(ConsumerOutcome::Error(error)) => tracing::info!(%error, "a consumer reported an error"),
             Some(ConsumerOutcome::Committed { .. }) => {}
             Some(ConsumerOutcome::Closed) | None => return (polled.unwrap_or_default(), false),
         }

@@ -21,13 +21,13 @@ use crate::render::print_line;
 pub struct KafkaAcls {
     #[command(flatten)]
     server: KafkaNodes,
-    /// Add rules
+    /// Add ACLs
     #[arg(long)]
     add: bool,
-    /// Remove rules
+    /// Remove ACLs
     #[arg(long)]
     remove: bool,
-    /// List rules
+    /// List ACLs
     #[arg(long)]
     list: bool,
     /// A topic, or '*'; may be repeated
@@ -45,40 +45,40 @@ pub struct KafkaAcls {
     /// A delegation token, or '*'; may be repeated
     #[arg(long, value_name = "ID")]
     delegation_token: Vec<String>,
-    /// A user as something that others do something with; may be repeated
+    /// A user principal as a resource, for delegation token operations; may be repeated
     #[arg(long, value_name = "TYPE:NAME")]
     user_principal: Vec<String>,
-    /// How names are compared: literal or prefixed; to list and remove also any or match
+    /// Resource pattern type: literal or prefixed; with --list and --remove also any or match
     #[arg(long, value_name = "TYPE", default_value = "literal", value_parser = parse_pattern)]
     resource_pattern_type: PatternFilter,
-    /// What is allowed or denied [default: All]; may be repeated
+    /// The operation to allow or deny [default: All]; may be repeated
     #[arg(long, value_parser = parse_operation)]
     operation: Vec<Operation>,
-    /// Who may; may be repeated
+    /// The principal to allow; may be repeated
     #[arg(long, value_name = "TYPE:NAME", value_parser = parse_principal)]
     allow_principal: Vec<String>,
-    /// Who may not; may be repeated
+    /// The principal to deny; may be repeated
     #[arg(long, value_name = "TYPE:NAME", value_parser = parse_principal)]
     deny_principal: Vec<String>,
-    /// List only rules for these; may be repeated
+    /// List only the ACLs of this principal; may be repeated
     #[arg(long, value_name = "TYPE:NAME", value_parser = parse_principal)]
     principal: Vec<String>,
-    /// Where from somebody may [default: *]; may be repeated
+    /// The host from which access is allowed [default: *]; may be repeated
     #[arg(long, value_name = "HOST")]
     allow_host: Vec<String>,
-    /// Where from somebody may not [default: *]; may be repeated
+    /// The host from which access is denied [default: *]; may be repeated
     #[arg(long, value_name = "HOST")]
     deny_host: Vec<String>,
-    /// Everything that a producer needs
+    /// Add or remove the ACLs that a producer needs
     #[arg(long)]
     producer: bool,
-    /// Everything that a consumer needs
+    /// Add or remove the ACLs that a consumer needs
     #[arg(long)]
     consumer: bool,
-    /// With --producer: also without transactions, in old clusters
+    /// With --producer: also the IdempotentWrite ACL, which older clusters require
     #[arg(long)]
     idempotent: bool,
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long)]
     force: bool,
 }
@@ -89,19 +89,19 @@ fn parse_pattern(text: &str) -> Result<PatternFilter, String> {
         "match" => Ok(PatternFilter::Match),
         _ => PatternType::parse(text)
             .map(PatternFilter::Exactly)
-            .ok_or_else(|| "it is one of literal, prefixed, any and match".into()),
+            .ok_or_else(|| "expected literal, prefixed, any or match".into()),
     }
 }
 
 fn parse_operation(text: &str) -> Result<Operation, String> {
-    Operation::parse(text.trim()).ok_or_else(|| format!("it is one of {}", joined(Operation::ALL)))
+    Operation::parse(text.trim()).ok_or_else(|| format!("expected one of {}", joined(Operation::ALL)))
 }
 
 fn parse_principal(text: &str) -> Result<String, String> {
     let text = text.trim();
     Principal::parse(text)
         .map(|_| text.to_owned())
-        .ok_or_else(|| "it must be TYPE:NAME, as in User:alice".into())
+        .ok_or_else(|| "expected TYPE:NAME, such as User:alice".into())
 }
 
 fn joined(operations: &[Operation]) -> String {
@@ -135,13 +135,15 @@ impl KafkaAcls {
             !self.deny_principal.is_empty() || !self.deny_host.is_empty(),
         );
         let is_role = self.producer || self.consumer;
-        let wrong = |why: &str| Err(Failure::new(Exit::Usage, "these options do not go together", why));
+        let wrong = |why: &str| Err(Failure::new(Exit::Usage, "conflicting options", why));
         if self.list && (is_role || allows || denies) {
-            return wrong("--list takes no principals but --principal, no hosts, --producer or --consumer");
+            return wrong(
+                "--list cannot be combined with --producer, --consumer, or the --allow-* and --deny-* options",
+            );
         }
         if is_role && (!self.operation.is_empty() || denies) {
             return wrong(
-                "--producer and --consumer allow what they need: no --operation, nothing is denied",
+                "--producer and --consumer cannot be combined with --operation or the --deny-* options",
             );
         }
         if !self.principal.is_empty() && !self.list {
@@ -205,7 +207,7 @@ impl KafkaAcls {
         let resources = self.resources();
         if resources.is_empty() {
             let why = "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>";
-            return Err(Failure::new(Exit::Usage, "no resource is named", why));
+            return Err(Failure::new(Exit::Usage, "no resource is specified", why));
         }
         let mut rules = Rules::new();
         if !self.producer && !self.consumer {
@@ -280,13 +282,13 @@ impl KafkaAcls {
 
     fn add(&self, admin: &mut AdminSession) -> Outcome {
         let PatternFilter::Exactly(pattern) = self.resource_pattern_type else {
-            let why = "it must be literal or prefixed to add rules";
-            return Err(Failure::new(Exit::Usage, "this --resource-pattern-type only selects rules", why));
+            let why = "use literal or prefixed to add ACLs";
+            return Err(Failure::new(Exit::Usage, "this --resource-pattern-type is only for filters", why));
         };
         let rules = self.rules()?;
         if rules.values().any(BTreeSet::is_empty) {
             let why = "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.";
-            return Err(Failure::new(Exit::Usage, "nobody is named", why));
+            return Err(Failure::new(Exit::Usage, "no principal is specified", why));
         }
         for ((kind, name), entries) in rules {
             let filter = Filter {
@@ -377,7 +379,9 @@ fn is_confirmed(question: &str) -> Result<bool, Failure> {
     print_line(question);
     let mut answer = String::new();
     let read = io::stdin().read_line(&mut answer);
-    read.map_err(|error| Failure::new(Exit::Failure, "cannot ask", error).next("say --force"))?;
+    read.map_err(|error| {
+        Failure::new(Exit::Failure, "cannot ask for confirmation", error).next("add --force")
+    })?;
     Ok(answer.trim().eq_ignore_ascii_case("y"))
 }
 

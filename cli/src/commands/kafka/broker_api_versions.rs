@@ -28,7 +28,7 @@ impl KafkaBrokerApiVersions {
             let node = node(broker);
             match apis.get(&broker.id) {
                 Some(apis) => print_line(&format!("{node} -> (\n\t{}\n)", lines(apis).join(",\n\t"))),
-                None => print_line(&format!("{node} -> ERROR: it does not answer")),
+                None => print_line(&format!("{node} -> ERROR: no response")),
             }
         }
         Ok(())

@@ -87,7 +87,7 @@ pub(super) fn alter(
         (_, 0) => alter_quotas(admin, chosen, set, unset),
         ([(kind, Some(name))], _) if kind == "users" && !name.is_empty() => {
             if passwords < set.len() + unset.len() {
-                let why = "one command is for passwords and another for quotas";
+                let why = "use separate commands for credentials and quotas";
                 return Err(Failure::new(
                     Exit::Usage,
                     "Cannot alter both quota and SCRAM credential configs",
@@ -96,7 +96,11 @@ pub(super) fn alter(
             }
             alter_passwords(admin, name, set, unset)
         }
-        _ => Err(Failure::new(Exit::Usage, "this has no password", "only users have one, each by name")),
+        _ => Err(Failure::new(
+            Exit::Usage,
+            "this entity cannot have SCRAM credentials",
+            "specify a single user by name",
+        )),
     }
 }
 
@@ -152,7 +156,7 @@ fn alter_quotas(
     for (key, value) in set {
         let number: f64 = value.trim().parse().map_err(|_| {
             let what = format!("Cannot parse quota configuration value for {key}: {value}");
-            Failure::new(Exit::Usage, what, "it is no number")
+            Failure::new(Exit::Usage, what, "expected a number")
         })?;
         changes.insert(key.as_str().into(), Some(number.into()));
     }

@@ -20,31 +20,31 @@ const FAILED: &str = "Error while executing client metrics command";
 pub struct KafkaClientMetrics {
     #[command(flatten)]
     server: KafkaServer,
-    /// Change what is asked for under a name
+    /// Create or change a client metrics subscription
     #[arg(long)]
     alter: bool,
-    /// Ask for nothing under a name any more
+    /// Delete a subscription
     #[arg(long)]
     delete: bool,
-    /// Show what is asked for
+    /// Describe subscriptions
     #[arg(long)]
     describe: bool,
-    /// Show the names
+    /// List subscriptions
     #[arg(long)]
     list: bool,
-    /// Name of what is asked for
+    /// Name of the subscription
     #[arg(long)]
     name: Option<String>,
-    /// Draw a name
+    /// Generate a random name
     #[arg(long, conflicts_with = "name", requires = "alter")]
     generate_name: bool,
-    /// How often clients tell, in milliseconds; empty for the default
+    /// Push interval in milliseconds; empty for the default
     #[arg(long, value_name = "MS", requires = "alter")]
     interval: Option<String>,
-    /// Which clients: `client_id=app.*,client_software_name=...`
+    /// Client selectors, such as `client_id=app.*,client_software_name=...`
     #[arg(long, value_name = "NAME=PATTERN,...", requires = "alter")]
     r#match: Option<String>,
-    /// Beginnings of the names of figures
+    /// Metric name prefixes
     #[arg(long, value_name = "PREFIX,...", requires = "alter")]
     metrics: Option<String>,
 }

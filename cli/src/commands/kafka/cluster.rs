@@ -22,19 +22,19 @@ enum Action {
         #[command(flatten)]
         server: KafkaNodes,
     },
-    /// Forget a broker that is gone for good
+    /// Unregister a broker that was permanently removed
     Unregister {
         #[command(flatten)]
         server: KafkaNodes,
-        /// Its id
+        /// The broker id
         #[arg(short, long)]
         id: i32,
     },
-    /// List the brokers, or the controllers if these are asked
+    /// List the broker endpoints, or the controller endpoints with --bootstrap-controller
     ListEndpoints {
         #[command(flatten)]
         server: KafkaNodes,
-        /// Also those that are fenced
+        /// Also list fenced brokers
         #[arg(long)]
         include_fenced_brokers: bool,
     },
@@ -58,8 +58,12 @@ impl KafkaCluster {
                 let options = server.options()?;
                 if options.controllers && include_fenced_brokers {
                     let what = "cannot list fenced brokers";
-                    return Err(Failure::new(Exit::Usage, what, "controllers list controllers")
-                        .next("name brokers with --bootstrap-server"));
+                    return Err(Failure::new(
+                        Exit::Usage,
+                        what,
+                        "--bootstrap-controller lists only controllers",
+                    )
+                    .next("use --bootstrap-server"));
                 }
                 let kind = if options.controllers { "controller" } else { "broker" };
                 list(&mut AdminSession::open(&options)?, include_fenced_brokers, kind)?;

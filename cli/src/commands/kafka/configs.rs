@@ -37,10 +37,10 @@ pub struct KafkaConfigs {
     /// A properties file with settings to set
     #[arg(long, value_name = "FILE")]
     add_config_file: Option<PathBuf>,
-    /// Settings to take back: a,b
+    /// Settings to delete: a,b
     #[arg(long, value_delimiter = ',')]
     delete_config: Vec<String>,
-    /// Also the settings nobody chose
+    /// Also show the default settings
     #[arg(long)]
     all: bool,
 }
@@ -97,7 +97,7 @@ impl KafkaConfigs {
 
     fn alter(&self, chosen: &Chosen) -> Outcome {
         if chosen.iter().any(|(_, name)| name.is_none()) {
-            let why = "--entity-name or --entity-default says whose settings, for each type";
+            let why = "--entity-name or --entity-default is required for each entity type";
             return Err(Failure::new(Exit::Usage, "Missing required argument", why));
         }
         let mut set = match &self.add_config_file {
@@ -144,8 +144,9 @@ fn resource((kind, name): &(String, Option<String>)) -> Result<Entity, Failure> 
         "groups" => ConfigResourceType::Group,
         "client-metrics" => ConfigResourceType::ClientMetrics,
         other => {
-            let why = "it is topics, brokers, broker-loggers, groups, client-metrics, users, clients or ips";
-            return Err(Failure::new(Exit::Usage, format!("`{other}` is no entity type"), why));
+            let why =
+                "expected topics, brokers, broker-loggers, groups, client-metrics, users, clients or ips";
+            return Err(Failure::new(Exit::Usage, format!("unknown entity type `{other}`"), why));
         }
     };
     Ok((kind, name.as_deref().map(Into::into)))

@@ -21,10 +21,10 @@ use crate::render::print_line;
 pub struct KafkaConsumerGroups {
     #[command(flatten)]
     options: GroupOptions,
-    /// Tell whether consumers may subscribe to this expression; asks no broker
+    /// Check that a subscription regular expression is valid; needs no broker
     #[arg(long, value_name = "REGEX", conflicts_with_all = ["list", "describe", "delete", "reset_offsets", "delete_offsets"])]
     validate_regex: Option<String>,
-    /// With --list: also the type, or only these types: classic, consumer
+    /// With --list: show the group type, or list only these types: classic, consumer
     #[arg(long = "type", num_args = 0..=1, default_missing_value = "", value_name = "TYPES")]
     group_type: Option<String>,
 }
@@ -54,7 +54,11 @@ impl KafkaConsumerGroups {
             options.reset(&mut admin, &groups, Place::of_consumers)
         } else {
             let [group] = &groups[..] else {
-                return Err(Failure::new(Exit::Usage, "cannot delete offsets", "--group names one group"));
+                return Err(Failure::new(
+                    Exit::Usage,
+                    "cannot delete offsets",
+                    "specify exactly one --group",
+                ));
             };
             self.forget(&mut admin, group)
         }
@@ -119,7 +123,7 @@ impl KafkaConsumerGroups {
 
     fn forget(&self, admin: &mut AdminSession, group: &Str) -> Outcome {
         if self.options.topic.is_empty() {
-            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic names the topics"));
+            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic is required"));
         }
         let selected = select_partitions(admin, &self.options.topic)?;
         let results = admin.delete_group_offsets(group.clone(), selected)?;

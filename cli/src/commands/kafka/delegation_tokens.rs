@@ -23,43 +23,43 @@ pub struct KafkaDelegationTokens {
     /// Brokers to connect to
     #[arg(long, value_name = "HOST:PORT,...")]
     bootstrap_server: String,
-    /// A properties file for the client, which says who asks
+    /// A client properties file with the requester's credentials
     #[arg(long, value_name = "FILE")]
     command_config: PathBuf,
-    /// Make a token
+    /// Create a delegation token
     #[arg(long, requires = "max_life_time_period")]
     create: bool,
-    /// Let a token last longer
+    /// Renew a delegation token
     #[arg(long, requires = "hmac", requires = "renew_time_period")]
     renew: bool,
-    /// Let a token end sooner
+    /// Expire a delegation token
     #[arg(long, requires = "hmac", requires = "expiry_time_period")]
     expire: bool,
-    /// Show tokens
+    /// Describe delegation tokens
     #[arg(long)]
     describe: bool,
-    /// For whom the token is, or whose tokens to show
+    /// The owner of the new token, or of the tokens to describe
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal, conflicts_with_all = ["renew", "expire"])]
     owner_principal: Vec<Principal>,
-    /// Who may renew the token besides its owner
+    /// A principal that may renew the token, in addition to its owner
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal, conflicts_with_all = ["renew", "expire"])]
     renewer_principal: Vec<Principal>,
-    /// How long the token may last, in milliseconds; -1 for as long as the cluster allows
+    /// Maximum lifetime in milliseconds; -1 for the cluster's maximum
     #[arg(long, value_name = "MS", allow_negative_numbers = true, requires = "create")]
     max_life_time_period: Option<i64>,
-    /// For how many milliseconds from now on; -1 for as long as the cluster allows
+    /// Renewal period in milliseconds from now; -1 for the cluster's default
     #[arg(long, value_name = "MS", allow_negative_numbers = true, requires = "renew")]
     renew_time_period: Option<i64>,
-    /// In how many milliseconds; -1 for now
+    /// Time until expiry in milliseconds; -1 to expire immediately
     #[arg(long, value_name = "MS", allow_negative_numbers = true, requires = "expire")]
     expiry_time_period: Option<i64>,
-    /// The password of the token
+    /// The token's HMAC
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["create", "describe"])]
     hmac: Option<String>,
 }
 
 fn principal(text: &str) -> Result<Principal, String> {
-    Principal::parse(text.trim()).ok_or_else(|| "it must be TYPE:NAME, as in User:alice".into())
+    Principal::parse(text.trim()).ok_or_else(|| "expected TYPE:NAME, such as User:alice".into())
 }
 
 impl KafkaDelegationTokens {
@@ -122,7 +122,7 @@ impl KafkaDelegationTokens {
 
     fn signature(&self) -> Result<Secret, Failure> {
         let signature = self.hmac.as_deref().and_then(signature_of);
-        signature.ok_or_else(|| Failure::new(Exit::Usage, "--hmac cannot be used", "it is no text in base64"))
+        signature.ok_or_else(|| Failure::new(Exit::Usage, "invalid --hmac", "it is not valid base64"))
     }
 }
 

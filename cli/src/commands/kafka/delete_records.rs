@@ -19,8 +19,8 @@ use crate::text;
 pub struct KafkaDeleteRecords {
     #[command(flatten)]
     server: KafkaServer,
-    /// A file like {"partitions": [{"topic": "foo", "partition": 1, "offset": 1}], "version": 1}; the offset -1 is the
-    /// end
+    /// A file like {"partitions": [{"topic": "foo", "partition": 1, "offset": 1}], "version": 1}; offset -1 means the
+    /// high watermark
     #[arg(long)]
     offset_json_file: PathBuf,
 }
@@ -30,7 +30,7 @@ impl KafkaDeleteRecords {
         let path = self.offset_json_file.display();
         let text = text::read(&self.offset_json_file)?;
         let offsets = parse_offsets(&text)
-            .map_err(|why| Failure::new(Exit::Usage, format!("{path} does not say what to delete"), why))?;
+            .map_err(|why| Failure::new(Exit::Usage, format!("invalid offset file {path}"), why))?;
         let mut admin = AdminSession::open(&self.server.options()?)?;
         print_line("Executing records delete operation");
         let results = admin.delete_records(offsets)?;
@@ -57,7 +57,7 @@ impl KafkaDeleteRecords {
 
 fn parse_offsets(text: &str) -> Result<BTreeMap<TopicPartition, i64>, String> {
     let root: Value = serde_json::from_str(text).map_err(|error| error.to_string())?;
-    let partitions = root["partitions"].as_array().ok_or("there is no list `partitions`")?;
+    let partitions = root["partitions"].as_array().ok_or("the list `partitions` is missing")?;
     let mut offsets = BTreeMap::new();
     for entry in partitions {
         let topic = entry["topic"].as_str().ok_or("an entry has no topic")?;

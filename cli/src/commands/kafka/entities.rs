@@ -31,11 +31,11 @@ impl FromArgMatches for Names {
 impl Args for Names {
     fn augment_args(command: Command) -> Command {
         let name = Arg::new(NAME).long("entity-name").value_name("NAME").action(ArgAction::Append);
-        let name = name.help("Name of the topic, group, user or client, id of the broker");
+        let name = name.help("Name of the topic, group, user or client, or the broker id");
         let default =
             Arg::new(DEFAULT).long("entity-default").action(ArgAction::Append).hide_possible_values(true);
         let default = default.num_args(0..=1).require_equals(true).default_missing_value("");
-        let default = default.help("What holds for all brokers, users or clients");
+        let default = default.help("The default entity, which applies to all brokers, users or clients");
         command.arg(name).arg(default)
     }
 
@@ -73,19 +73,19 @@ pub(super) struct Entities {
     /// A user; short for --entity-type users --entity-name
     #[arg(long)]
     user: Option<String>,
-    /// All users without quotas of their own; short for --entity-type users --entity-default
+    /// The default for all users; short for --entity-type users --entity-default
     #[arg(long)]
     user_defaults: bool,
     /// A client id; short for --entity-type clients --entity-name
     #[arg(long)]
     client: Option<String>,
-    /// All client ids without quotas of their own; short for --entity-type clients --entity-default
+    /// The default for all client ids; short for --entity-type clients --entity-default
     #[arg(long)]
     client_defaults: bool,
-    /// An address; short for --entity-type ips --entity-name
+    /// An IP address; short for --entity-type ips --entity-name
     #[arg(long)]
     ip: Option<String>,
-    /// All addresses without quotas of their own; short for --entity-type ips --entity-default
+    /// The default for all IP addresses; short for --entity-type ips --entity-default
     #[arg(long)]
     ip_defaults: bool,
 }
@@ -126,7 +126,7 @@ impl Entities {
                 if names.len() > self.entity_type.len() {
                     return refuse(
                         "More entity names specified than entity types",
-                        "--entity-type says what they are",
+                        "add an --entity-type for each name",
                     );
                 }
                 let names = names.iter().cloned().map(Some).chain(std::iter::repeat(None));
@@ -134,17 +134,23 @@ impl Entities {
             }
             (true, false) => short,
             (false, false) => {
-                return refuse("--entity-type is said twice", "a short form such as --topic says it, too");
+                return refuse(
+                    "the entity type is specified twice",
+                    "use either --entity-type or a short form such as --topic",
+                );
             }
         };
         let kinds: Vec<&str> = chosen.iter().map(|(kind, _)| kind.as_str()).collect();
         match kinds[..] {
             [] => refuse(
                 "At least one entity type must be specified",
-                "--entity-type or one of its short forms says whose settings",
+                "use --entity-type or a short form such as --topic",
             ),
             [_] | ["users", "clients"] | ["clients", "users"] => Ok(chosen),
-            _ => refuse("these entity types do not go together", "only 'users' and 'clients' do"),
+            _ => refuse(
+                "these entity types cannot be combined",
+                "only 'users' and 'clients' can be used together",
+            ),
         }
     }
 }

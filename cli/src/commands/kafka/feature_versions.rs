@@ -48,8 +48,8 @@ pub(super) fn name_of(feature: &str, level: i16) -> String {
 pub(super) fn known_level(version: &str) -> Result<i16, Failure> {
     level_of(version).ok_or_else(|| {
         let last = METADATA_VERSIONS[METADATA_VERSIONS.len() - 1];
-        let why = format!("it is one of {} to {last}", METADATA_VERSIONS[0]);
-        Failure::new(Exit::Usage, format!("`{version}` is no metadata version"), why)
+        let why = format!("expected a version from {} to {last}", METADATA_VERSIONS[0]);
+        Failure::new(Exit::Usage, format!("unknown metadata version `{version}`"), why)
     })
 }
 
@@ -75,7 +75,7 @@ pub(in crate::commands) fn print_mapping(version: Option<&str>) -> Outcome {
 /// Prints what levels of features need.
 pub(in crate::commands) fn print_dependencies(features: &[(String, i16)]) -> Outcome {
     for (name, level) in features {
-        let unknown = |why: String| Err(Failure::new(Exit::Usage, "cannot tell dependencies", why));
+        let unknown = |why: String| Err(Failure::new(Exit::Usage, "cannot show the dependencies", why));
         if name == METADATA_VERSION {
             let known = name_of(name, *level);
             if known == level.to_string() {

@@ -25,7 +25,7 @@ pub struct KafkaFeatures {
     /// Controllers to connect to instead
     #[arg(long, value_name = "HOST:PORT,...", conflicts_with = "bootstrap_server")]
     bootstrap_controller: Option<String>,
-    /// A properties file for the client
+    /// A client properties file
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
     #[command(subcommand)]
@@ -36,41 +36,41 @@ pub struct KafkaFeatures {
 enum Action {
     /// Describe the features
     Describe {
-        /// As this broker or controller knows them
+        /// Query this broker or controller
         #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
         node_id: Option<i32>,
     },
-    /// Raise levels
+    /// Upgrade feature levels
     Upgrade(Levels),
-    /// Lower levels
+    /// Downgrade feature levels
     Downgrade {
         #[command(flatten)]
         levels: Levels,
-        /// Also if something is lost
+        /// Downgrade even if metadata is lost
         #[arg(long)]
         r#unsafe: bool,
     },
-    /// Switch features off
+    /// Disable features
     Disable {
         /// Name of a feature; may be repeated
         #[arg(long, required = true)]
         feature: Vec<String>,
-        /// Also if something is lost
+        /// Downgrade even if metadata is lost
         #[arg(long)]
         r#unsafe: bool,
-        /// Only check whether it could be done
+        /// Validate the change without applying it
         #[arg(long)]
         dry_run: bool,
     },
-    /// Say which levels a release has
+    /// Show the feature levels of a release
     VersionMapping {
-        /// As 3.9 or 4.0-IV3 [default: the newest]
+        /// A release, such as 3.9 or 4.0-IV3 [default: the latest]
         #[arg(long, value_name = "VERSION")]
         release_version: Option<String>,
     },
-    /// Say which other levels a level needs
+    /// Show the dependencies of a feature level
     FeatureDependencies {
-        /// May be repeated
+        /// A feature level as NAME=LEVEL; may be repeated
         #[arg(long, value_name = "FEATURE=LEVEL", value_parser = parse_level, required = true)]
         feature: Vec<(String, i16)>,
     },
@@ -81,13 +81,13 @@ struct Levels {
     /// The metadata version, by name or number
     #[arg(long, value_name = "VERSION")]
     metadata: Option<String>,
-    /// All levels of a release, as 3.9 or 4.0-IV3
+    /// Use the feature levels of a release, such as 3.9 or 4.0-IV3
     #[arg(long, value_name = "VERSION", conflicts_with_all = ["metadata", "feature"])]
     release_version: Option<String>,
-    /// A level; may be repeated
+    /// A feature level as NAME=LEVEL; may be repeated
     #[arg(long, value_name = "FEATURE=LEVEL", value_parser = parse_level)]
     feature: Vec<(String, i16)>,
-    /// Only check whether it could be done
+    /// Validate the change without applying it
     #[arg(long)]
     dry_run: bool,
 }
@@ -193,5 +193,5 @@ fn change(
         let to = if done == "disabled" { String::new() } else { format!(" to {level}") };
         print_line(&format!("{name} {was} {done}{to}."));
     }
-    result.map_err(|error| Failure::new(Exit::Failure, "the levels stay as they are", error))
+    result.map_err(|error| Failure::new(Exit::Failure, "cannot update the feature levels", error))
 }

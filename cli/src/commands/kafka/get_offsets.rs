@@ -20,19 +20,20 @@ use crate::render::print_line;
 pub struct KafkaGetOffsets {
     #[command(flatten)]
     server: KafkaServer,
-    /// Regular expressions of topics, joined by commas
+    /// Regular expressions of topics, separated by commas
     #[arg(long)]
     topic: Option<String>,
-    /// Only these partitions, joined by commas
+    /// Only these partitions, separated by commas
     #[arg(long, value_delimiter = ',')]
     partitions: Vec<i32>,
-    /// Both at once: t:1 is one partition, t:0-3 three of them, t:5- and t:-3 have one end, t and :1 leave something open
+    /// Topic and partition patterns: t:1 (one partition), t:0-3 (partitions 0 to 2), t:5- and t:-3 (open ranges), t
+    /// (all partitions), :1 (all topics)
     #[arg(long, value_name = "TOPIC:PARTITIONS,...", value_delimiter = ',', conflicts_with_all = ["topic", "partitions"])]
     topic_partitions: Vec<String>,
     /// latest, earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or milliseconds since the epoch
     #[arg(long, default_value = "latest", allow_negative_numbers = true)]
     time: String,
-    /// Leave out topics the cluster keeps for itself
+    /// Exclude internal topics
     #[arg(long)]
     exclude_internal_topics: bool,
 }
@@ -49,8 +50,8 @@ impl Rule {
     fn parse(text: &str) -> Result<Self, Failure> {
         let (topics, partitions) = text.split_once(':').unwrap_or((text, ""));
         let wrong = |_| {
-            let why = "write topic, topic:1, topic:0-3, topic:5- or topic:-3";
-            Failure::new(Exit::Usage, format!("`{text}` names no partitions"), why)
+            let why = "expected topic, topic:1, topic:0-3, topic:5- or topic:-3";
+            Failure::new(Exit::Usage, format!("invalid partition pattern `{text}`"), why)
         };
         let end =
             |text: &str, open: i32| if text.is_empty() { Ok(open) } else { text.parse().map_err(wrong) };
@@ -77,7 +78,7 @@ impl KafkaGetOffsets {
             "latest-tiered" => -5,
             "earliest-pending-upload" => -6,
             ms => ms.parse().map_err(|_| {
-                let why = "it is latest, earliest, max-timestamp, or milliseconds since the epoch";
+                let why = "expected latest, earliest, max-timestamp, or milliseconds since the epoch";
                 Failure::new(Exit::Usage, format!("Malformed time argument {ms}"), why)
             })?,
         };

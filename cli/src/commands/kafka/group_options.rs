@@ -26,13 +26,13 @@ pub(super) struct GroupOptions {
     /// Delete groups
     #[arg(long)]
     pub(super) delete: bool,
-    /// Move offsets
+    /// Reset offsets
     #[arg(long)]
     pub(super) reset_offsets: bool,
-    /// Forget offsets
+    /// Delete committed offsets
     #[arg(long)]
     delete_offsets: bool,
-    /// Name of a group; may be repeated
+    /// Group id; may be repeated
     #[arg(long)]
     group: Vec<String>,
     /// All groups
@@ -41,21 +41,21 @@ pub(super) struct GroupOptions {
     /// Topic or topic:0,1,2; may be repeated
     #[arg(long, alias = "input-topic")]
     pub(super) topic: Vec<String>,
-    /// All topics the group has offsets of
+    /// All topics for which the group has committed offsets
     #[arg(long, alias = "all-input-topics", conflicts_with = "topic")]
     all_topics: bool,
-    /// With --describe: the members
+    /// With --describe: show the members
     #[arg(long)]
     pub(super) members: bool,
-    /// With --describe: the offsets, which is the default
+    /// With --describe: show the offsets (the default)
     #[arg(long, conflicts_with_all = ["members", "state"])]
     offsets: bool,
-    /// With --describe: the state; with --list: also the state, or only these states
+    /// With --describe: show the state; with --list: show the state, or list only groups in these states
     #[arg(long, num_args = 0..=1, default_missing_value = "", value_name = "STATES")]
     pub(super) state: Option<String>,
     #[command(flatten)]
     reset: Reset,
-    /// Milliseconds a request may take
+    /// Request timeout in milliseconds
     #[arg(long, value_name = "MILLISECONDS")]
     timeout: Option<u32>,
 }

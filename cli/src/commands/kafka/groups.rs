@@ -15,22 +15,22 @@ use crate::render::print_line;
 pub struct KafkaGroups {
     #[command(flatten)]
     server: KafkaServer,
-    /// List groups; the only thing there is to do
+    /// List groups
     #[arg(long)]
     list: bool,
     /// Only this type: classic, consumer, share or streams
     #[arg(long, value_name = "TYPE")]
     group_type: Option<String>,
-    /// Only this protocol, as members call it
+    /// Only groups with this protocol type
     #[arg(long)]
     protocol: Option<String>,
-    /// Only groups of consumers, of either protocol
+    /// Only consumer groups, classic or consumer protocol
     #[arg(long, conflicts_with_all = ["group_type", "protocol", "share", "streams"])]
     consumer: bool,
     /// Only share groups
     #[arg(long, conflicts_with_all = ["group_type", "protocol", "streams"])]
     share: bool,
-    /// Only groups of Kafka Streams
+    /// Only streams groups
     #[arg(long, conflicts_with_all = ["group_type", "protocol"])]
     streams: bool,
 }
@@ -41,8 +41,8 @@ impl KafkaGroups {
         if let Some(kind) = &self.group_type
             && !["classic", "consumer", "share", "streams"].contains(&&*kind.to_lowercase())
         {
-            let why = "it is classic, consumer, share or streams";
-            return Err(Failure::new(Exit::Usage, format!("`{kind}` is no type of groups"), why));
+            let why = "expected classic, consumer, share or streams";
+            return Err(Failure::new(Exit::Usage, format!("unknown group type `{kind}`"), why));
         }
         let mut admin = AdminSession::open(&self.server.options()?)?;
         let groups = admin.list_groups()?;

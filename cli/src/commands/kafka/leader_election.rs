@@ -20,28 +20,28 @@ use crate::render::print_line;
 pub struct KafkaLeaderElection {
     #[command(flatten)]
     server: KafkaServer,
-    /// Which replica shall lead
+    /// The election type
     #[arg(long, value_enum, ignore_case = true)]
     election_type: Election,
-    /// Of this topic, the partition that --partition names
+    /// The topic; requires --partition
     #[arg(long, requires = "partition")]
     topic: Option<String>,
-    /// Of the topic that --topic names
+    /// The partition; requires --topic
     #[arg(long, requires = "topic")]
     partition: Option<i32>,
-    /// Of every partition there is
+    /// Elect leaders for all partitions
     #[arg(long)]
     all_topic_partitions: bool,
-    /// Of the partitions in a file: {"partitions": [{"topic": "t", "partition": 0}]}
+    /// A file that lists the partitions: {"partitions": [{"topic": "t", "partition": 0}]}
     #[arg(long, value_name = "FILE")]
     path_to_json_file: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Election {
-    /// The first one
+    /// Elect the preferred replica
     Preferred,
-    /// Any one, also if records are lost
+    /// Elect an out-of-sync replica if necessary; this can lose records
     Unclean,
 }
 
@@ -107,7 +107,11 @@ impl KafkaLeaderElection {
             Some(wanted) => Ok(Some(wanted)),
             None => {
                 let what = format!("cannot use {}", file.display());
-                Err(Failure::new(Exit::Usage, what, "it names no partitions, each with topic and partition"))
+                Err(Failure::new(
+                    Exit::Usage,
+                    what,
+                    "expected a list `partitions` whose entries have a topic and a partition",
+                ))
             }
         }
     }

@@ -19,10 +19,10 @@ pub struct KafkaLogDirs {
     // Not `KafkaServer`: there, --broker-list is the old name of this.
     #[arg(long, value_name = "HOST:PORT,...")]
     bootstrap_server: String,
-    /// A properties file for the client
+    /// A client properties file
     #[arg(long, value_name = "FILE")]
     command_config: Option<std::path::PathBuf>,
-    /// Describe directories; the only thing there is to do
+    /// Describe the log directories
     #[arg(long)]
     describe: bool,
     /// Only these topics

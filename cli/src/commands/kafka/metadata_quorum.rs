@@ -28,21 +28,21 @@ pub struct KafkaMetadataQuorum {
 enum Action {
     /// Describe the quorum
     Describe(Describe),
-    /// Make the controller that --command-config describes a voter
+    /// Add the controller configured in --command-config to the quorum
     AddController {
-        /// Only say what would be added
+        /// Show what would be added and change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Take a controller's vote
+    /// Remove a controller from the quorum
     RemoveController {
-        /// Its node id
+        /// The controller's node id
         #[arg(short = 'i', long)]
         controller_id: i32,
-        /// Its directory id
+        /// The controller's directory id
         #[arg(short = 'd', long)]
         controller_directory_id: String,
-        /// Only say what would be removed
+        /// Show what would be removed and change nothing
         #[arg(long)]
         dry_run: bool,
     },
@@ -51,13 +51,13 @@ enum Action {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("view").required(true))]
 struct Describe {
-    /// The quorum as a whole
+    /// Show a summary of the quorum
     #[arg(long, group = "view")]
     status: bool,
-    /// Every replica
+    /// Show the replication state of each voter and observer
     #[arg(long, visible_alias = "re", group = "view")]
     replication: bool,
-    /// With --replication: times as ages
+    /// With --replication: show timestamps as ages
     #[arg(long, visible_alias = "hr", conflicts_with = "status")]
     human_readable: bool,
 }
@@ -85,7 +85,7 @@ impl KafkaMetadataQuorum {
 
     fn add(&self, dry_run: bool) -> Outcome {
         let Some(file) = &self.server.command_config else {
-            let why = "--command-config names the properties file of the controller";
+            let why = "--command-config with the controller's properties file";
             return Err(Failure::new(Exit::Usage, "Missing required argument", why));
         };
         let voter = voter_of(file)?;
@@ -101,8 +101,8 @@ impl KafkaMetadataQuorum {
 
     fn remove(&self, id: i32, directory: &str, dry_run: bool) -> Outcome {
         let Some(directory_id) = Uuid::from_base64(directory) else {
-            let why = "a directory id is 22 characters of the base64 url alphabet";
-            return Err(Failure::new(Exit::Usage, format!("`{directory}` is no directory id"), why));
+            let why = "a directory id is 22 characters of URL-safe base64";
+            return Err(Failure::new(Exit::Usage, format!("invalid directory id `{directory}`"), why));
         };
         if !dry_run {
             let removed = AdminSession::open(&self.server.options()?)?.remove_voter(id, directory_id)?;
@@ -121,7 +121,7 @@ pub(in crate::commands) fn voter_of(file: &Path) -> Result<NewVoter, Failure> {
     machine::name_listeners(&mut settings);
     let refuse = |why: String| Failure::new(Exit::Usage, format!("cannot use {name}"), why);
     if !settings.config.roles.controller {
-        return Err(refuse("process.roles has no controller".into()));
+        return Err(refuse("process.roles does not include controller".into()));
     }
     let Some(directory) = settings.log_dirs.first().map(|dir| PathBuf::from(&**dir)) else {
         return Err(refuse("log.dirs is missing".into()));

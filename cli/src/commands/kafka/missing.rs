@@ -2,15 +2,15 @@
 
 /// Tools of Kafka 4.3 by name, with what to do instead.
 pub const TOOLS: [(&str, &str); 5] = [
-    ("kafka-jmx", "there is no Java to look into; `klamm cluster status -o json` has figures"),
+    ("kafka-jmx", "Klamm has no JVM; use the /metrics endpoint or `klamm cluster status -o json`"),
     (
         "kafka-metadata-shell",
         "`klamm log dump DATA/__cluster_metadata-0 --records` shows the metadata, and Kafka's shell reads the same files",
     ),
     (
         "kafka-replica-verification",
-        "Kafka has given it up; `klamm cluster status` names replicas that are behind",
+        "Kafka has deprecated it; `klamm cluster status` shows under-replicated partitions",
     ),
-    ("kafka-run-class", "there are no classes; each tool of Kafka is a command of its own"),
-    ("trogdor", "`klamm jepsen run` injects faults, and `klamm perf` makes load"),
+    ("kafka-run-class", "Klamm runs no Java classes; each Kafka tool is a separate command"),
+    ("trogdor", "`klamm jepsen run` injects faults, and `klamm perf` generates load"),
 ];

@@ -91,7 +91,7 @@ pub(super) struct KafkaNodes {
     /// Controllers to connect to instead
     #[arg(long, short_alias = 'C', value_name = "HOST:PORT,...", conflicts_with = "bootstrap_server")]
     bootstrap_controller: Option<String>,
-    /// A properties file for the client
+    /// A client properties file
     #[arg(long, aliases = ["admin.config", "config"], short_alias = 'c', value_name = "FILE")]
     command_config: Option<PathBuf>,
 }
@@ -115,7 +115,7 @@ pub(super) fn exactly_one(actions: &[(&str, bool)]) -> Result<(), Failure> {
     }
     let names: Vec<&str> = actions.iter().map(|(name, _)| *name).collect();
     let what = "Command must include exactly one action";
-    Err(Failure::new(Exit::Usage, what, format!("it is one of {}", names.join(", "))))
+    Err(Failure::new(Exit::Usage, what, format!("expected one of {}", names.join(", "))))
 }
 
 /// Prints rows as Kafka's `ToolsUtils.prettyPrintTable` does: padded, with a tabulator behind every column.
@@ -152,8 +152,8 @@ pub(super) fn split_settings(text: &str) -> Result<Vec<(String, String)>, Failur
                 before.push_str(&bare(piece));
             }
             (None, None) => {
-                let what = format!("`{piece}` is no setting");
-                return Err(Failure::new(Exit::Usage, what, "it must be name=value"));
+                let what = format!("invalid setting `{piece}`");
+                return Err(Failure::new(Exit::Usage, what, "expected NAME=VALUE"));
             }
         }
     }

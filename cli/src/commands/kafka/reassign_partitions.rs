@@ -34,22 +34,22 @@ pub struct KafkaReassignPartitions {
     /// With --list and --cancel: controllers to connect to instead
     #[arg(long, value_name = "HOST:PORT,...", conflicts_with_all = ["bootstrap_server", "generate", "execute", "verify"])]
     bootstrap_controller: Option<String>,
-    /// A properties file for the client; what Klamm's clients have no use for changes nothing
+    /// A client properties file; settings that Klamm's clients do not use are ignored
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Propose where partitions could go
+    /// Generate a candidate reassignment
     #[arg(long, requires_all = ["topics_to_move_json_file", "broker_list"])]
     generate: bool,
-    /// Move partitions as a file says
+    /// Start the reassignment in --reassignment-json-file
     #[arg(long, requires = "reassignment_json_file")]
     execute: bool,
-    /// Say how far the moves of a file are
+    /// Show the status of the reassignment in --reassignment-json-file
     #[arg(long, requires = "reassignment_json_file")]
     verify: bool,
-    /// Cancel the moves of a file
+    /// Cancel the reassignment in --reassignment-json-file
     #[arg(long, requires = "reassignment_json_file")]
     cancel: bool,
-    /// List what is being moved
+    /// List the reassignments in progress
     #[arg(long)]
     list: bool,
     /// {"topics": [{"topic": "t"}], "version": 1}
@@ -58,28 +58,28 @@ pub struct KafkaReassignPartitions {
     /// {"partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}], "version": 1}
     #[arg(long, value_name = "FILE")]
     reassignment_json_file: Option<PathBuf>,
-    /// Brokers that may hold the partitions
+    /// The destination brokers
     #[arg(long, value_name = "BROKER,...", value_delimiter = ',')]
     broker_list: Vec<i32>,
-    /// Go on although other partitions are being moved
+    /// Start even if another reassignment is in progress
     #[arg(long)]
     additional: bool,
-    /// Do not look at racks
+    /// Disable rack-aware assignment
     #[arg(long)]
     disable_rack_aware: bool,
-    /// With --execute: how fast partitions may be copied, in bytes per second; --verify takes it away
+    /// With --execute: replication throttle in bytes per second; --verify removes it
     #[arg(long, value_name = "BYTES", requires = "execute")]
     throttle: Option<u64>,
-    /// With --execute: how fast replicas may move between the directories of a broker, in bytes per second
+    /// With --execute: throttle for moves between the log directories of a broker, in bytes per second
     #[arg(long, value_name = "BYTES", requires = "execute")]
     replica_alter_log_dirs_throttle: Option<u64>,
-    /// With --execute: refuse a partition that would get more or fewer replicas
+    /// With --execute: reject changes of the replication factor
     #[arg(long, requires = "execute")]
     disallow_replication_factor_change: bool,
-    /// With --execute: how long to wait for moves between directories to begin, in milliseconds
+    /// With --execute: time to wait for log directory moves to start, in milliseconds
     #[arg(long, value_name = "MS")]
     timeout: Option<u64>,
-    /// With --verify and --cancel: leave throttles as they are
+    /// With --verify and --cancel: do not remove throttles
     #[arg(long)]
     preserve_throttles: bool,
 }
@@ -129,7 +129,7 @@ impl KafkaReassignPartitions {
             topics.iter().map(|topic| Some(topic["topic"].as_str()?.into())).collect();
         let Some(names) = names.filter(|names| !names.is_empty()) else {
             let what = format!("cannot use {}", file.display());
-            return Err(Failure::new(Exit::Usage, what, "it names no topics"));
+            return Err(Failure::new(Exit::Usage, what, "it lists no topics"));
         };
         let current = replicas(admin, names)?;
         let racks = self.racks(admin)?;
@@ -372,20 +372,21 @@ fn read_targets(file: &Path) -> Result<(Targets, Places), Failure> {
     let (mut targets, mut places) = (Targets::new(), Places::new());
     for entry in json["partitions"].as_array().map_or(&[][..], Vec::as_slice) {
         let (name, replicas) = parse_target(entry)
-            .ok_or_else(|| refuse(format!("{entry} has no topic, partition and replicas")))?;
+            .ok_or_else(|| refuse(format!("{entry} must have a topic, a partition and replicas")))?;
         if let Some(dirs) = entry["log_dirs"].as_array() {
             if dirs.len() != replicas.len() {
                 return Err(refuse(format!("{entry} needs as many log_dirs as replicas")));
             }
             for (id, dir) in replicas.iter().zip(dirs) {
-                let dir = dir.as_str().ok_or_else(|| refuse(format!("{dir} is no directory")))?;
+                let dir =
+                    dir.as_str().ok_or_else(|| refuse(format!("{dir} is not a valid log directory")))?;
                 if dir != "any" {
                     places.insert((*id, name.clone()), dir.to_owned());
                 }
             }
         }
         if let Some(twice) = targets.insert(name.clone(), replicas) {
-            return Err(refuse(format!("{name} stands there twice, also with replicas {}", joined(&twice))));
+            return Err(refuse(format!("{name} is listed twice, also with the replicas {}", joined(&twice))));
         }
     }
     if targets.is_empty() {

@@ -48,7 +48,7 @@ impl Directories {
             if !known.iter().any(|dir| is_same(&dir.path, wanted)) {
                 let why = format!("{partition}: broker {broker} has no log directory {wanted}");
                 let next =
-                    "`klamm cluster log-dirs` shows which there are; \"any\" leaves the choice to the broker";
+                    "`klamm cluster log-dirs` lists the directories; with \"any\", the broker chooses one";
                 return Err(Failure::new(Exit::Failure, "Error reassigning partition(s)", why).next(next));
             }
         }

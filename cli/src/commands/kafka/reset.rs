@@ -21,13 +21,13 @@ use crate::when::{now_ms, parse_time};
 pub(super) struct Reset {
     #[command(flatten)]
     to: To,
-    /// Only show what would be done, which is the default
+    /// Show the new offsets and change nothing (the default)
     #[arg(long, conflicts_with = "execute")]
     dry_run: bool,
-    /// Do it
+    /// Apply the new offsets
     #[arg(long)]
     pub(super) execute: bool,
-    /// Print what would be done as CSV, for --from-file
+    /// Print the new offsets as CSV, for --from-file
     #[arg(long, conflicts_with = "execute")]
     export: bool,
 }
@@ -36,35 +36,35 @@ pub(super) struct Reset {
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 #[group(multiple = false)]
 pub(super) struct To {
-    /// To the first record
+    /// Reset to the earliest offset
     #[arg(long)]
     to_earliest: bool,
-    /// To the end
+    /// Reset to the log end offset
     #[arg(long)]
     to_latest: bool,
-    /// To where the group is
+    /// Reset to the current offset
     #[arg(long)]
     to_current: bool,
-    /// To this offset
+    /// Reset to this offset
     #[arg(long)]
     to_offset: Option<i64>,
-    /// By so many records
+    /// Shift the offsets by this number
     #[arg(long, allow_negative_numbers = true)]
     shift_by: Option<i64>,
-    /// To the first record since 2026-01-31T12:00:00.000
+    /// Reset to the first record at or after a time, such as 2026-01-31T12:00:00.000
     #[arg(long, value_parser = parse_time)]
     to_datetime: Option<i64>,
-    /// To the first record since so long ago, as in PT1H30M or P1D
+    /// Reset to the first record within a duration before now, such as PT1H30M or P1D
     #[arg(long, value_parser = parse_duration)]
     by_duration: Option<i64>,
-    /// To offsets of a CSV file: topic,partition,offset, behind the group if there are several
+    /// Reset to the offsets in a CSV file: topic,partition,offset, or group,topic,partition,offset for several groups
     #[arg(long)]
     from_file: Option<PathBuf>,
 }
 
 fn parse_duration(text: &str) -> Result<i64, String> {
     parse_duration_ms(text)
-        .ok_or_else(|| format!("`{text}` is no duration; write for example PT1H30M or P1D"))
+        .ok_or_else(|| format!("invalid duration `{text}`; expected for example PT1H30M or P1D"))
 }
 
 /// Where each of several groups is moved to.
@@ -98,7 +98,7 @@ impl Reset {
                 _ if !topics.is_empty() => select_partitions(admin, topics)?,
                 _ if all_topics => place.offsets.keys().cloned().collect(),
                 _ => {
-                    let why = "--topic, --all-topics or --from-file says which partitions";
+                    let why = "one of --topic, --all-topics and --from-file";
                     return Err(Failure::new(Exit::Usage, "Missing required argument", why));
                 }
             };
@@ -187,7 +187,11 @@ impl To {
             (true, _, _) => Ok(ResetTo::Earliest),
             (_, true, _) => Ok(ResetTo::Latest),
             (_, _, true) => Ok(ResetTo::Current),
-            _ => Err(Failure::new(Exit::Usage, "Missing required argument", "one of --to-... says where to")),
+            _ => Err(Failure::new(
+                Exit::Usage,
+                "Missing required argument",
+                "a reset target, such as --to-earliest or --to-offset",
+            )),
         }
     }
 }
@@ -206,9 +210,9 @@ impl Offsets {
         let offsets = Self::parse(&text::read(path)?)?;
         match offsets {
             Self::OfOne(_) if groups.len() != 1 => {
-                let what = format!("cannot move {} groups with {}", groups.len(), path.display());
-                let why = "it does not say whose offsets these are";
-                Err(Failure::new(Exit::Usage, what, why).next("write group,topic,partition,offset"))
+                let what = format!("cannot reset {} groups with {}", groups.len(), path.display());
+                let why = "the file has no group column";
+                Err(Failure::new(Exit::Usage, what, why).next("use the format group,topic,partition,offset"))
             }
             offsets => Ok(offsets),
         }
@@ -217,8 +221,8 @@ impl Offsets {
     /// Reads `topic,partition,offset`, or the same behind a group.
     fn parse(text: &str) -> Result<Self, Failure> {
         let wrong = |line: &str| {
-            let next = "write topic,partition,offset, or group,topic,partition,offset for several groups";
-            Failure::new(Exit::Usage, format!("`{line}` is no line of offsets"), next)
+            let next = "expected topic,partition,offset, or group,topic,partition,offset for several groups";
+            Failure::new(Exit::Usage, format!("invalid line `{line}`"), next)
         };
         let mut of_one = BTreeMap::new();
         let mut of_each = Plans::new();
@@ -255,7 +259,11 @@ impl Offsets {
             Self::OfEach(plans) => plans.get(group),
         };
         plan.ok_or_else(|| {
-            Failure::new(Exit::Usage, format!("cannot move group {group}"), "the file has no offsets of it")
+            Failure::new(
+                Exit::Usage,
+                format!("cannot reset the offsets of group {group}"),
+                "the file has no offsets for this group",
+            )
         })
     }
 }

@@ -18,12 +18,12 @@ use crate::render::print_line;
 /// Starts the node that a file describes, with the flags of Kafka's tool.
 #[derive(Debug, Args)]
 pub struct KafkaServerStart {
-    /// Goes on in the background; what it says goes to kafkaServer.out in $LOG_DIR, or in ./logs
+    /// Run in the background, and log to kafkaServer.out in $LOG_DIR or ./logs
     #[arg(long)]
     daemon: bool,
-    /// A server.properties
+    /// A server.properties file
     file: PathBuf,
-    /// A key that counts over the file; may be repeated
+    /// A setting that overrides the file; may be repeated
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_property)]
     overrides: Vec<(String, String)>,
 }
@@ -45,7 +45,7 @@ impl KafkaServerStart {
     /// Starts the same command without the flag, as a process of its own.
     fn detach(&self) -> Outcome {
         use std::os::unix::process::CommandExt as _;
-        let failure = |error| Failure::new(Exit::Failure, "cannot go on in the background", error);
+        let failure = |error| Failure::new(Exit::Failure, "cannot run in the background", error);
         let directory = env::var_os("LOG_DIR").map_or_else(|| PathBuf::from("logs"), PathBuf::from);
         fs::create_dir_all(&directory).map_err(failure)?;
         let said = File::options().create(true).append(true).open(directory.join("kafkaServer.out"));

@@ -18,7 +18,7 @@ pub struct KafkaServerStop {
     /// Only nodes with this role: broker or controller
     #[arg(long, value_name = "ROLE")]
     process_role: Option<String>,
-    /// Only the node with this id; goes before the role
+    /// Only the node with this id; takes precedence over --process-role
     #[arg(long, value_name = "ID")]
     node_id: Option<String>,
 }
@@ -36,7 +36,11 @@ impl KafkaServerStop {
             }
         }
         match stopped {
-            0 => Err(Failure::new(Exit::Failure, "No kafka server to stop", "none of this kind runs here")),
+            0 => Err(Failure::new(
+                Exit::Failure,
+                "No kafka server to stop",
+                "no matching process is running on this machine",
+            )),
             _ => Ok(()),
         }
     }

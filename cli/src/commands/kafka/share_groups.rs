@@ -46,7 +46,7 @@ impl KafkaShareGroups {
             return groups.iter().try_for_each(|group| self.describe_group(&mut admin, group));
         }
         let [group] = &groups[..] else {
-            return Err(Failure::new(Exit::Usage, "cannot change offsets", "--group names one group"));
+            return Err(Failure::new(Exit::Usage, "cannot change offsets", "specify exactly one --group"));
         };
         if options.reset_offsets {
             let place: fn(&mut AdminSession, &Str) -> Result<Place, Failure> = match known.contains_key(group)
@@ -76,7 +76,7 @@ impl KafkaShareGroups {
 
     fn forget(&self, admin: &mut AdminSession, group: &Str) -> Outcome {
         if self.options.topic.is_empty() {
-            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic names the topics"));
+            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic is required"));
         }
         let topics = self.options.topic.iter().map(|topic| topic.as_str().into()).collect();
         let results = admin.delete_share_group_offsets(group.clone(), topics)?;

@@ -20,10 +20,10 @@ use crate::render::print_line;
 pub struct KafkaStreamsGroups {
     #[command(flatten)]
     options: GroupOptions,
-    /// With --reset-offsets --execute and --delete: also delete the topics that Kafka Streams has made for the group
+    /// With --reset-offsets --execute, or with --delete: also delete the application's internal topics
     #[arg(long)]
     delete_all_internal_topics: bool,
-    /// With --reset-offsets --execute: also delete this topic of them; may be repeated
+    /// With --reset-offsets --execute: also delete this internal topic; may be repeated
     #[arg(long, value_name = "TOPIC", conflicts_with = "delete_all_internal_topics")]
     delete_internal_topic: Vec<String>,
 }
@@ -53,7 +53,7 @@ impl KafkaStreamsGroups {
             if options.executes() { self.delete_topics(&mut admin, &groups) } else { Ok(()) }
         } else {
             let why = "reset them, or delete the group";
-            Err(Failure::new(Exit::Usage, "offsets of streams groups cannot be deleted here", why))
+            Err(Failure::new(Exit::Usage, "deleting the offsets of streams groups is not supported", why))
         }
     }
 
@@ -62,7 +62,7 @@ impl KafkaStreamsGroups {
         let named: Vec<Str> = self.delete_internal_topic.iter().map(|topic| topic.as_str().into()).collect();
         let is_theirs = |topic: &Str| groups.iter().any(|group| is_internal(topic, group));
         if let Some(other) = named.iter().find(|topic| !is_theirs(topic)) {
-            let why = format!("{other} is no topic that Kafka Streams has made for this group");
+            let why = format!("{other} is not an internal topic of this group");
             return Err(Failure::new(Exit::Usage, "cannot delete internal topics", why));
         }
         if !self.delete_all_internal_topics {

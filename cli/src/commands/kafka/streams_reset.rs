@@ -19,30 +19,30 @@ use crate::render::print_line;
 /// there.
 #[derive(Debug, Args)]
 pub struct KafkaStreamsApplicationReset {
-    /// The application's id, which is the name of its group
+    /// The application.id, which is also the group id
     #[arg(long, value_name = "ID")]
     application_id: String,
     /// Brokers to connect to
     #[arg(long, value_name = "HOST:PORT,...", default_value = "localhost:9092")]
     bootstrap_server: String,
-    /// A properties file for the client
+    /// A client properties file
     #[arg(long, alias = "config-file", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Topics that the application reads
+    /// The application's input topics
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     input_topics: Vec<String>,
-    /// Topics that it writes and reads again: it goes on at their ends
+    /// The application's intermediate topics; their offsets are reset to the log end
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     intermediate_topics: Vec<String>,
-    /// Topics to delete [default: all that Kafka Streams has made for the application]
+    /// Internal topics to delete [default: all of the application]
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     internal_topics: Vec<String>,
     #[command(flatten)]
     to: To,
-    /// Only show what would be done
+    /// Show the actions and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Taken for scripts; members that are still there are never removed: stop the application
+    /// Ignored: active members are never removed, so stop the application first
     #[arg(long)]
     force: bool,
 }
@@ -75,7 +75,7 @@ impl KafkaStreamsApplicationReset {
         if missing.is_empty() {
             return Ok(());
         }
-        Err(Failure::new(Exit::Failure, "these topics are not there", missing.join(", ")))
+        Err(Failure::new(Exit::Failure, "these topics do not exist", missing.join(", ")))
     }
 
     /// Returns the topics that are not there; the others are done.
@@ -116,7 +116,9 @@ impl KafkaStreamsApplicationReset {
         }
         if !self.dry_run && !plan.is_empty() {
             let results = place.change(admin, group, &plan)?;
-            split("cannot move the group", results, ToString::to_string).1.map_or(Ok(()), Err)?;
+            split("cannot reset the offsets of the group", results, ToString::to_string)
+                .1
+                .map_or(Ok(()), Err)?;
         }
         print_line("Done.");
         Ok(missing)
@@ -131,7 +133,7 @@ impl KafkaStreamsApplicationReset {
         let inferred: Vec<&str> = known.iter().copied().filter(own).collect();
         let wanted: Vec<&str> = self.internal_topics.iter().map(String::as_str).collect();
         if let Some(other) = wanted.iter().find(|topic| !inferred.contains(topic)) {
-            let why = format!("{other} is none of {}", inferred.join(", "));
+            let why = format!("{other} is not one of {}", inferred.join(", "));
             return Err(Failure::new(Exit::Usage, "Invalid topic specified for --internal-topics", why));
         }
         let topics = if wanted.is_empty() { inferred } else { wanted };

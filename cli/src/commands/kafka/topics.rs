@@ -34,13 +34,13 @@ pub struct KafkaTopics {
     /// Describe topics
     #[arg(long)]
     describe: bool,
-    /// Raise the number of partitions
+    /// Increase the number of partitions
     #[arg(long)]
     alter: bool,
     /// Delete topics
     #[arg(long)]
     delete: bool,
-    /// Name of the topic; a regular expression but for --create
+    /// Name of the topic; a regular expression, except with --create
     #[arg(long)]
     topic: Option<String>,
     /// With --describe: the topic with this id
@@ -49,43 +49,43 @@ pub struct KafkaTopics {
     /// Number of partitions
     #[arg(long)]
     partitions: Option<i32>,
-    /// Replicas of each partition
+    /// Replication factor
     #[arg(long)]
     replication_factor: Option<i16>,
-    /// Replicas by hand: broker ids joined by `:`, partitions by `,`
+    /// Manual replica assignment: broker ids separated by `:`, partitions by `,`
     #[arg(long, conflicts_with = "replication_factor")]
     replica_assignment: Option<String>,
     /// A setting of the new topic; may be repeated
     #[arg(long, value_name = "NAME=VALUE")]
     config: Vec<String>,
-    /// With --create: do nothing if the topic is there
+    /// With --create: do nothing if the topic exists
     #[arg(long)]
     if_not_exists: bool,
-    /// With --alter, --delete, --describe: do nothing if the topic is not there
+    /// With --alter, --delete, --describe: do nothing if the topic does not exist
     #[arg(long)]
     if_exists: bool,
-    /// Leave out topics the cluster keeps for itself
+    /// Exclude internal topics
     #[arg(long)]
     exclude_internal: bool,
-    /// With --describe: only partitions that lack a replica in sync
+    /// With --describe: only under-replicated partitions
     #[arg(long)]
     under_replicated_partitions: bool,
-    /// With --describe: only partitions without leader
+    /// With --describe: only partitions without a leader
     #[arg(long)]
     unavailable_partitions: bool,
-    /// With --describe: only partitions with fewer replicas in sync than min.insync.replicas
+    /// With --describe: only partitions whose ISR is smaller than min.insync.replicas
     #[arg(long)]
     under_min_isr_partitions: bool,
-    /// With --describe: only partitions with just min.insync.replicas replicas in sync
+    /// With --describe: only partitions whose ISR size equals min.insync.replicas
     #[arg(long)]
     at_min_isr_partitions: bool,
-    /// With --describe: only topics with settings of their own
+    /// With --describe: only topics with configuration overrides
     #[arg(long)]
     topics_with_overrides: bool,
-    /// Does nothing, as in Kafka since 4.0
+    /// Ignored, as in Kafka since 4.0
     #[arg(long, hide = true, value_name = "NAME")]
     delete_config: Vec<String>,
-    /// Taken and ignored: a description may come in as many answers as it likes
+    /// Ignored: all pages of a description are always fetched
     #[arg(long, hide = true, value_name = "COUNT")]
     partition_size_limit_per_response: Option<i32>,
 }
@@ -100,14 +100,14 @@ impl KafkaTopics {
             ("--delete", self.delete),
         ])?;
         if !self.delete_config.is_empty() {
-            say("--delete-config does nothing: `kafka-configs --alter --delete-config` does");
+            say("--delete-config has no effect; use `kafka-configs --alter --delete-config`");
         }
         let mut admin = AdminSession::open(&self.server.options()?)?;
         if self.create {
             return self.create(&mut admin);
         }
         if (self.alter || self.delete) && self.topic.is_none() {
-            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic names the topics"));
+            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic is required"));
         }
         let (mut topics, _) = split(WHAT, admin.describe_topics(None)?, Str::to_string);
         let filter = TopicFilter::new(self.topic.as_deref())?;
@@ -133,7 +133,7 @@ impl KafkaTopics {
             self.describe(&mut admin, &topics)
         } else if self.alter {
             let Some(count) = self.partitions else {
-                let why = "--partitions says how many there shall be";
+                let why = "--partitions is required";
                 return Err(Failure::new(Exit::Usage, "Missing required argument", why));
             };
             let Some(assignment) = &self.replica_assignment else {
@@ -154,7 +154,7 @@ impl KafkaTopics {
 
     fn create(&self, admin: &mut AdminSession) -> Outcome {
         let Some(name) = &self.topic else {
-            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic names the topic"));
+            return Err(Failure::new(Exit::Usage, "Missing required argument", "--topic is required"));
         };
         if name.contains(['.', '_']) {
             print_line(
@@ -168,7 +168,7 @@ impl KafkaTopics {
                 .extend(split_settings(config)?.into_iter().map(|(name, value)| (name.into(), value.into())));
         }
         if self.replica_assignment.is_some() && self.partitions.is_some() {
-            let why = "--replica-assignment says how many there are";
+            let why = "--replica-assignment already sets the number of partitions";
             return Err(Failure::new(Exit::Usage, "--partitions cannot be used with --create here", why));
         }
         let assignments = match &self.replica_assignment {
@@ -279,7 +279,7 @@ fn parse_assignment(text: &str) -> Result<BTreeMap<i32, Vec<i32>>, Failure> {
     for (index, replicas) in (0..).zip(text.split(',')) {
         let replicas: Result<Vec<i32>, _> = replicas.split(':').map(str::parse).collect();
         let replicas = replicas.map_err(|error| {
-            Failure::new(Exit::Usage, format!("`{text}` is no replica assignment"), error)
+            Failure::new(Exit::Usage, format!("invalid replica assignment `{text}`"), error)
         })?;
         assignments.insert(index, replicas);
     }

@@ -30,39 +30,39 @@ pub struct KafkaTransactions {
 enum Action {
     /// List transactions
     List {
-        /// Only transactions that have been open for longer, in milliseconds; all if below 0
+        /// Only transactions open for longer than this many milliseconds; all if negative
         #[arg(long, value_name = "MS", allow_negative_numbers = true)]
         duration_filter: Option<i64>,
-        /// Only transactional ids that this regular expression matches as a whole
+        /// Only transactional ids that fully match this regular expression
         #[arg(long, value_name = "REGEX")]
         transactional_id_pattern: Option<String>,
     },
     /// Describe the state of an active transactional id
     Describe {
-        /// The id
+        /// The transactional id
         #[arg(long)]
         transactional_id: String,
     },
-    /// Describe the producers that a partition remembers
+    /// Describe the active producers of a partition
     DescribeProducers {
-        /// As this broker knows them, instead of the leader
+        /// Query this broker instead of the leader
         #[arg(long)]
         broker_id: Option<BrokerId>,
         /// Name of the topic
         #[arg(long)]
         topic: String,
-        /// Number of the partition
+        /// The partition number
         #[arg(long)]
         partition: i32,
     },
-    /// Find transactions that are open in a partition, and that no coordinator will end
+    /// Find hanging transactions: open in a partition, but unknown to their coordinator
     FindHanging(FindHanging),
-    /// Abort a transaction that nobody ends, in one partition
+    /// Abort a hanging transaction in one partition
     Abort(Abort),
     /// Abort the open transaction of a transactional id, and fence its producer
     #[command(name = "forceTerminateTransaction")]
     ForceTerminate {
-        /// The id
+        /// The transactional id
         #[arg(long = "transactionalId", value_name = "ID")]
         transactional_id: String,
     },
@@ -70,16 +70,16 @@ enum Action {
 
 #[derive(Debug, Args)]
 struct FindHanging {
-    /// Look at the partitions of this broker
+    /// Search the partitions of this broker
     #[arg(long, required_unless_present = "topic")]
     broker_id: Option<BrokerId>,
-    /// Minutes after which a transaction should have ended
+    /// Maximum transaction timeout in minutes
     #[arg(long, value_name = "MINUTES", default_value_t = 15)]
     max_transaction_timeout: i64,
-    /// Look at this topic only
+    /// Search only this topic
     #[arg(long)]
     topic: Option<String>,
-    /// Look at this partition only
+    /// Search only this partition
     #[arg(long, requires = "topic")]
     partition: Option<i32>,
 }
@@ -89,19 +89,19 @@ struct Abort {
     /// Name of the topic
     #[arg(long)]
     topic: String,
-    /// Number of the partition
+    /// The partition number
     #[arg(long)]
     partition: i32,
-    /// Where the transaction begins
+    /// The first offset of the transaction
     #[arg(long, required_unless_present = "producer_id", conflicts_with = "producer_id")]
     start_offset: Option<i64>,
-    /// Whose it is, for brokers before 3.0
+    /// The producer id, for brokers before 3.0
     #[arg(long, requires = "producer_epoch", requires = "coordinator_epoch")]
     producer_id: Option<i64>,
-    /// In which epoch, for brokers before 3.0
+    /// The producer epoch, for brokers before 3.0
     #[arg(long)]
     producer_epoch: Option<i16>,
-    /// Of the coordinator, for brokers before 3.0
+    /// The coordinator epoch, for brokers before 3.0
     #[arg(long, allow_negative_numbers = true)]
     coordinator_epoch: Option<i32>,
 }

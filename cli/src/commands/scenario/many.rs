@@ -72,13 +72,14 @@ pub(super) fn play_many(
     let others: Vec<_> = played.iter().filter(|(_, _, compared)| compared.is_err()).collect();
     let Some((_, first, Err(sentence))) = others.first() else { return Ok(()) };
     let what = format!(
-        "{} went another way than its file expects with {}",
+        "{} did not have the expected result with {}",
         scenario.name,
         counted(others.len() as u64, "seed")
     );
     let broken = others.iter().any(|(_, outcome, _)| outcome.failure.is_some());
     let exit = if broken { Exit::Violation } else { Exit::Failure };
-    Err(Failure::new(exit, what, format!("seed {}: {sentence}", first.seed)).next("--seed plays one of them"))
+    Err(Failure::new(exit, what, format!("seed {}: {sentence}", first.seed))
+        .next("rerun one of them with --seed"))
 }
 
 type Played = (u64, RunOutcome, Result<(), String>);
@@ -86,7 +87,7 @@ type Played = (u64, RunOutcome, Result<(), String>);
 fn print_summary(scenario: &Scenario, played: &[Played], context: &Context) {
     let expected = played.iter().filter(|(_, _, compared)| compared.is_ok()).count();
     let seeds = played.len();
-    print_line(&format!("{}: {expected} of {seeds} seeds went as the file expects", scenario.name));
+    print_line(&format!("{}: {expected} of {seeds} seeds had the expected result", scenario.name));
     let others =
         played.iter().filter_map(|(_, outcome, compared)| Some((outcome.seed, compared.as_ref().err()?)));
     for (seed, sentence) in others.take(NAMED_MAX) {

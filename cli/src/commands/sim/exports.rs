@@ -14,7 +14,7 @@ use crate::logging::say;
 /// Files that a run is written into.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct Exports {
-    /// Writes the run into a file, for another program: trace, jepsen, shiviz, perfetto or tla; may be given several times
+    /// Export the run for another tool: trace, jepsen, shiviz, perfetto or tla; may be repeated
     #[arg(long, value_name = "FORMAT:FILE", value_parser = export, conflicts_with_all = ["at", "but"])]
     export: Vec<Export>,
 }
@@ -31,9 +31,9 @@ fn export(text: &str) -> Result<Export, String> {
         rows.collect::<String>()
     };
     let (name, file) = text.split_once(':').unwrap_or((text, ""));
-    let format = find(name).ok_or_else(|| format!("there is no format {name}; there are{}", known()))?;
+    let format = find(name).ok_or_else(|| format!("unknown format {name}; the formats are:{}", known()))?;
     if file.is_empty() {
-        return Err(format!("the file is missing, as in {name}:run.{name}"));
+        return Err(format!("the file name is missing; write for example {name}:run.{name}"));
     }
     Ok(Export { format, file: file.into() })
 }
@@ -60,7 +60,7 @@ impl Exports {
             }
             let outcome = run(Some(Detail::Chronicle), goes_on);
             let chronicle = outcome.trace.and_then(|trace| trace.chronicle).ok_or_else(|| {
-                Failure::new(Exit::Failure, "cannot write the run", "nothing was kept of it")
+                Failure::new(Exit::Failure, "cannot export the run", "its events were not recorded")
             })?;
             for Export { format, file } in exports {
                 let name = file.to_string_lossy();

@@ -77,8 +77,8 @@ impl Rows {
     ) -> Result<Option<T>, Failure> {
         let Some(text) = resumes.then(|| fs::read_to_string(path).ok()).flatten() else { return Ok(None) };
         read(&text).map(Some).map_err(|error| {
-            Failure::new(Exit::Usage, format!("cannot go on with {}", path.display()), error)
-                .next("leave --resume out to begin anew")
+            Failure::new(Exit::Usage, format!("cannot resume from {}", path.display()), error)
+                .next("omit --resume to start a new campaign")
         })
     }
 

@@ -16,22 +16,22 @@ use crate::render::{print_json, print_line, progress_bar};
 /// `klamm sim search`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Runs that come near are varied in two ways: other luck, or the same run with a fault right behind the
-moment that was wanted. An unknown name prints all events. The name of a flaw (klamm bugs) stands for
-the place in the code where that mistake would change something.
+Runs that reach the target are varied in two ways: with other random choices, or with a fault injected
+right after the target. An unknown name lists all events. The name of a bug (see klamm bugs) targets
+the code location where that bug would take effect.
 
 Exit codes: 0 without a violation, 3 with one.")]
 pub(super) struct SearchCommand {
-    /// What to come near to
-    #[arg(long, value_name = "EVENT", value_parser = goal)]
+    /// The target: an event, or the name of a bug
+    #[arg(long, visible_alias = "target", value_name = "EVENT", value_parser = goal)]
     near: Goal,
-    /// Ends after so many runs
+    /// Maximum number of runs
     #[arg(long, default_value_t = 1_000)]
     runs: u64,
-    /// The first seed; the same one searches in the same way
+    /// The first seed; the same seed gives the same search
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Threads; all cores if not given
+    /// Number of threads [default: all cores]
     #[arg(long)]
     jobs: Option<usize>,
     #[command(flatten)]
@@ -42,7 +42,7 @@ fn goal(name: &str) -> Result<Goal, String> {
     Goal::find(name).ok_or_else(|| {
         let events: Vec<&str> = Point::ALL.iter().map(|point| point.slug()).collect();
         let flaws: Vec<&str> = Flaw::ALL.iter().map(|flaw| flaw.slug()).collect();
-        format!("there is no such event; there are {}; and flaws: {}", events.join(", "), flaws.join(", "))
+        format!("unknown event; the events are {}; the bugs are {}", events.join(", "), flaws.join(", "))
     })
 }
 
@@ -59,7 +59,7 @@ impl SearchCommand {
         let bar = progress_bar(context, Some(self.runs), "{bar:30} {pos}/{len} runs  {msg}  {eta} to go");
         let findings = search(&options, &mut |findings| {
             bar.set_position(findings.runs());
-            bar.set_message(format!("{} came near", findings.new.near + findings.varied.near));
+            bar.set_message(format!("{} reached the target", findings.new.near + findings.varied.near));
             !interrupted.load(Ordering::Relaxed)
         });
         bar.finish_and_clear();
@@ -70,7 +70,7 @@ impl SearchCommand {
                 Err(Failure::new(Exit::Violation, "the search found a violation", violation))
             }
             None if findings.runs() < self.runs => {
-                let why = format!("{} runs were done", findings.runs());
+                let why = format!("{} runs were completed", findings.runs());
                 Err(Failure::new(Exit::Interrupted, "the search was interrupted", why))
             }
             None => Ok(()),
@@ -94,7 +94,7 @@ impl SearchCommand {
             }));
         }
         print_line(&format!(
-            "{}: {} of {} new seeds and {} of {} varied runs came there",
+            "{}: reached by {} of {} new seeds and by {} of {} varied runs",
             self.near.slug(),
             new.near,
             new.runs,
@@ -102,7 +102,7 @@ impl SearchCommand {
             varied.runs
         ));
         if let Some(token) = again {
-            print_line(&format!("  again: klamm sim replay '{token}'"));
+            print_line(&format!("  reproduce: klamm sim replay '{token}'"));
         }
     }
 }

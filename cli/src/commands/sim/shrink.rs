@@ -15,20 +15,20 @@ use crate::render::{print_line, progress_bar};
 /// `klamm sim shrink`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Machines, topics, clients, kinds of faults, records and time are left out, many at once and with
-other luck, then one after the other; what is not needed for the same check to say the same stays
-out. The token that is printed is run again by klamm sim replay TOKEN. The exit code is 3 if the
+Shrinking removes machines, topics, clients, kinds of faults, records and time: first many at once,
+with different random choices, then one at a time. A removal is kept if the same check still fails
+in the same way. Replay the printed token with klamm sim replay TOKEN. The exit code is 3 if the
 run fails, as for klamm sim run, and 0 if there is nothing to shrink.")]
 pub(super) struct ShrinkCommand {
-    /// The seed of a run that fails
+    /// The seed of a failing run
     #[arg(long)]
     seed: u64,
     #[command(flatten)]
     how: HowToRun,
-    /// Ends after so many seconds, or with Ctrl-C, with the smallest run so far
+    /// Time limit in seconds; at the limit, or after Ctrl-C, the smallest run so far is printed
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     budget: u64,
-    /// Threads; all cores if not given
+    /// Number of threads [default: all cores]
     #[arg(long)]
     jobs: Option<usize>,
 }
@@ -108,5 +108,5 @@ pub(super) fn print_shrunk(shrunk: &Shrunk, seconds: f64, context: &Context) {
         outcome.decisions.len(),
     ));
     print_line(&format!("  {failure}\n  {}", outcome.counts));
-    print_line(&format!("  again: klamm sim replay {token}"));
+    print_line(&format!("  reproduce: klamm sim replay {token}"));
 }

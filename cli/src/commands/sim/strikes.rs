@@ -12,11 +12,11 @@ use crate::logging::say;
 /// When faults strike.
 #[derive(Clone, Debug, Default, Args)]
 pub(in crate::commands) struct Strikes {
-    /// Says when a fault strikes, as in 'crash at 1.5s 3s' or 'crash every 500ms from 2s to 5s'; may be given several times
-    #[arg(long, value_name = "WHEN", value_parser = Wanted::parse)]
+    /// Inject a fault on a schedule, such as 'crash at 1.5s 3s' or 'crash every 500ms from 2s to 5s'; may be repeated
+    #[arg(long, visible_alias = "inject", value_name = "WHEN", value_parser = Wanted::parse)]
     strike: Vec<Wanted>,
-    /// Reads such lines from a file
-    #[arg(long, value_name = "FILE", value_parser = read)]
+    /// Read fault schedules from this file, one per line
+    #[arg(long, visible_alias = "inject-file", value_name = "FILE", value_parser = read)]
     strikes: Option<Listed>,
 }
 
@@ -41,7 +41,7 @@ impl Strikes {
 pub(super) fn warn(options: &Options, plan: &Plan) {
     for wanted in &options.wanted {
         if let Err(why) = wanted.fits(plan.machines.len(), plan.mix) {
-            say(&format!("{} does not strike: {why}", wanted.kind().name));
+            say(&format!("{} is not injected: {why}", wanted.kind().name));
         }
     }
 }

@@ -17,37 +17,37 @@ use crate::render::{print_json, print_line, print_table, print_text};
 
 /// What is wanted of a run beside its verdict.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Travel")]
+#[command(next_help_heading = "Debugging")]
 pub(super) struct Travel {
     #[command(flatten)]
     look: Look,
-    /// Leaves one strike of a fault out, as in crash.2 (its third turn), and compares both runs
-    #[arg(long, value_name = "FAULT.TURN", value_parser = strike, conflicts_with = "at")]
+    /// Omit one fault injection, such as crash.2 (the third crash), and compare both runs
+    #[arg(long, visible_alias = "omit", value_name = "FAULT.INDEX", value_parser = strike, conflicts_with = "at")]
     but: Option<(usize, u32)>,
 }
 
 /// At which event the world is shown, and what of it.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Travel")]
+#[command(next_help_heading = "Debugging")]
 pub(in crate::commands) struct Look {
-    /// Stops after so many events, or at a time as traces have it (1.25s), and shows the world
+    /// Stop after this many events, or at a simulated time such as 1.25s, and show the cluster state
     #[arg(long, value_name = "EVENT|TIME", value_parser = point)]
     at: Option<Point>,
-    /// With --at: everything this node knows, as JSON
+    /// With --at: print the full state of this node as JSON
     #[arg(long, value_name = "NODE", value_parser = node, requires = "at", conflicts_with = "compare")]
     node: Option<usize>,
-    /// With --at: where two replicas of a partition differ, as in t0-0:n0,n1
+    /// With --at: show the differences between two replicas of a partition, such as t0-0:n0,n1
     #[arg(long, value_name = "PARTITION:NODE,NODE", value_parser = pair, requires = "at")]
     compare: Option<(TopicPartition, usize, usize)>,
 }
 
 fn point(text: &str) -> Result<Point, String> {
-    Point::parse(text).ok_or_else(|| "expected a number of events, or a time as in 1.25s".to_owned())
+    Point::parse(text).ok_or_else(|| "expected a number of events, or a time such as 1.25s".to_owned())
 }
 
 fn node(name: &str) -> Result<usize, String> {
     let number = name.strip_prefix('n').unwrap_or(name);
-    number.parse().map_err(|_| "expected a node, as in n0".to_owned())
+    number.parse().map_err(|_| "expected a node, such as n0".to_owned())
 }
 
 fn pair(text: &str) -> Result<(TopicPartition, usize, usize), String> {
@@ -58,13 +58,13 @@ fn pair(text: &str) -> Result<(TopicPartition, usize, usize), String> {
         let partition = TopicPartition { topic: topic.into(), partition: index.parse().ok()? };
         Some((partition, node(one).ok()?, node(other).ok()?))
     };
-    parts().ok_or_else(|| "expected a partition and two nodes, as in t0-0:n0,n1".to_owned())
+    parts().ok_or_else(|| "expected a partition and two nodes, such as t0-0:n0,n1".to_owned())
 }
 
 pub(in crate::commands) fn strike(text: &str) -> Result<(usize, u32), String> {
-    let (name, turn) = text.rsplit_once('.').ok_or("expected a fault and its turn, as in crash.2")?;
-    let fault = faults::find(name).ok_or_else(|| format!("there is no fault {name}"))?;
-    Ok((fault, turn.parse().map_err(|_| format!("{turn} is no number of a turn"))?))
+    let (name, turn) = text.rsplit_once('.').ok_or("expected a fault and its index, such as crash.2")?;
+    let fault = faults::find(name).ok_or_else(|| format!("unknown fault {name}"))?;
+    Ok((fault, turn.parse().map_err(|_| format!("{turn} is not a valid index"))?))
 }
 
 impl Travel {
@@ -98,7 +98,7 @@ impl Look {
     pub(in crate::commands) fn show(&self, mut moment: Moment, context: &Context) -> Outcome {
         if let Some(node) = self.node {
             let state =
-                moment.node(node).ok_or_else(|| nothing(&moment, &format!("n{node} has no process")))?;
+                moment.node(node).ok_or_else(|| nothing(&moment, &format!("n{node} is not running")))?;
             print_json(&state);
         } else if let Some((partition, one, other)) = &self.compare {
             let stretches = moment.compare(partition, *one, *other);
@@ -136,7 +136,8 @@ impl Look {
 
 fn nothing(moment: &Moment, why: &str) -> Failure {
     let what = format!("there is nothing to show at event {}", moment.events());
-    Failure::new(Exit::Usage, what, why).next("without --node and --compare, --at shows what there is")
+    Failure::new(Exit::Usage, what, why)
+        .next("use --at without --node and --compare to see the nodes and partitions")
 }
 
 /// What can be left out instead of a strike that there was not: other turns of the fault, or the first of the others.
@@ -151,12 +152,12 @@ fn others(decisions: &[Decision], fault: usize) -> String {
         }
     }
     if !turns.is_empty() {
-        return format!("{name} has struck in its turns {}", turns.join(", "));
+        return format!("the injections of {name} have the indexes {}", turns.join(", "));
     }
     let firsts = firsts.iter().map(|(fault, turn)| format!("{}.{turn}", faults::TABLE[*fault].name));
     match firsts.collect::<Vec<_>>().join(", ") {
-        firsts if firsts.is_empty() => format!("{name} has not struck, nor has any other fault"),
-        firsts => format!("{name} has not struck; there are {firsts} and later ones"),
+        firsts if firsts.is_empty() => format!("the run injected neither {name} nor any other fault"),
+        firsts => format!("the run did not inject {name}; it injected {firsts} and later ones"),
     }
 }
 
@@ -180,7 +181,7 @@ pub(in crate::commands) fn struck(outcome: &RunOutcome, strike: (usize, u32)) ->
     let found = outcome.decisions.iter().find(|decision| (decision.fault, decision.turn) == strike);
     found.ok_or_else(|| {
         let why = others(&outcome.decisions, strike.0);
-        Failure::new(Exit::Usage, "there is no such strike to leave out", why)
+        Failure::new(Exit::Usage, "cannot omit this fault injection", why)
     })
 }
 
@@ -208,7 +209,7 @@ pub(in crate::commands) fn tell_parting(
             "commit": crate::COMMIT,
         }));
     }
-    print_line(&format!("left out, at {time}: {text}"));
+    print_line(&format!("omitted at {time}: {text}"));
     if let Some((line, (one, other))) = parting {
         print_line(&format!("the runs diverge at line {} of the full trace:", line + 1));
         print_line(&format!("  with it     {one}\n  without it  {other}"));
@@ -248,8 +249,11 @@ mod tests {
         let strike =
             |fault, turn| Decision { time: Time(0), fault, text: String::new(), turn, lasts_ms: None };
         let struck = [strike(reset, 1), strike(reset, 4)];
-        assert_eq!(others(&struck, reset), "reset has struck in its turns 1, 4");
-        assert_eq!(others(&struck, bridge), "bridge has not struck; there are reset.1 and later ones");
-        assert_eq!(others(&[], bridge), "bridge has not struck, nor has any other fault");
+        assert_eq!(others(&struck, reset), "the injections of reset have the indexes 1, 4");
+        assert_eq!(
+            others(&struck, bridge),
+            "the run did not inject bridge; it injected reset.1 and later ones"
+        );
+        assert_eq!(others(&[], bridge), "the run injected neither bridge nor any other fault");
     }
 }

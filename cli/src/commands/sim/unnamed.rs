@@ -17,7 +17,7 @@ impl<T: Args> FromArgMatches for Unnamed<T> {
         let given = own.get_arguments().find(|arg| is_given(arg.get_id().as_str()));
         if let (Some(arg), Some(name)) = (given, matches.subcommand_name()) {
             let option = arg.get_long().unwrap_or_default();
-            let why = format!("--{option} changes nothing in front of {name}; put it behind");
+            let why = format!("--{option} has no effect before {name}; put it after {name}");
             return Err(Error::raw(ErrorKind::ArgumentConflict, why));
         }
         T::from_arg_matches(matches).map(Self)

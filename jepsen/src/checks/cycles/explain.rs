@@ -45,7 +45,7 @@ pub(super) fn future(
         finding.operations.push(known(end).reader);
     }
     let (first, last) = (finding.operations[0], finding.operations[finding.operations.len() - 1]);
-    finding.steps.push(format!("#{last} was over before #{first} began, which was #{}", start.began));
+    finding.steps.push(format!("#{last} completed before #{first} was invoked at #{}", start.began));
     finding.sentence = circle(&finding.operations);
     finding
 }
@@ -53,7 +53,7 @@ pub(super) fn future(
 fn circle(operations: &[u32]) -> String {
     let names: Vec<String> =
         operations.iter().chain(operations.first()).map(|event| format!("#{event}")).collect();
-    format!("{}: each comes before the next", names.join(", "))
+    format!("{}: each precedes the next", names.join(", "))
 }
 
 fn event(checker: &Checker, graph: &Graph, node: u32) -> u32 {
@@ -66,14 +66,14 @@ fn step(checker: &Checker, graph: &Graph, edge: &Edge) -> String {
     let (name, before, after) = (&key.name, key.value(edge.before), key.value(edge.after));
     match edge.relation {
         Relation::SentBefore => {
-            format!("#{from} sent {before} to {name}, and #{to} sent {after} behind it")
+            format!("#{from} sent {before} to {name}, and #{to} sent {after} at a later offset")
         }
         Relation::Polled => format!("#{from} sent {before} to {name}, and #{to} polled it"),
         Relation::PolledLater => {
-            format!("#{from} sent {before} to {name}, and #{to} polled {after}, which stands behind it")
+            format!("#{from} sent {before} to {name}, and #{to} polled {after} at a later offset")
         }
         Relation::UnseenBy => {
-            format!("#{from} polled {name} up to {before}, and #{to} sent {after} behind it")
+            format!("#{from} polled {name} up to {before}, and #{to} sent {after} at a later offset")
         }
     }
 }

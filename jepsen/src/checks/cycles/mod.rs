@@ -31,7 +31,7 @@ struct Search {
 }
 
 const INTERLEAVED: Option<&str> =
-    Some("it has an edge between writes, and nothing isolates the writes of Kafka's transactions");
+    Some("the cycle has a write-write edge, and Kafka does not isolate the writes of transactions");
 
 const SEARCHES: [Search; 5] = {
     use Relation::{Polled, PolledLater, SentBefore, UnseenBy};

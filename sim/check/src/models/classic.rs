@@ -16,8 +16,8 @@ use crate::world::{Budget, Mishap, Rules, Traffic, World};
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "group-classic",
-    about: "two members of the classic protocol rebalance and commit, while one is taken out and the coordinator dies",
-    beyond: "commits of one member that overtake each other",
+    about: "two members of a classic group rebalance and commit, while one is removed and the coordinator crashes",
+    beyond: "reordered commits of one member",
     bound: None,
     depth: 10,
     finds: &[Flaw::CommitUnfencedGeneration],
@@ -61,12 +61,14 @@ fn properties() -> Vec<Property<Model>> {
         Property::always("a partition has one owner in a generation", |model, world| {
             model.holds(world, Rule::OneOwner)
         }),
-        Property::always("only the owner moves the group on", |model, world| {
+        Property::always("only the partition's owner commits its offset", |model, world| {
             model.holds(world, Rule::GroupOffset)
         }),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
-        Property::sometimes("the partition changes hands", |_, world| has(world, |it| it.has_changed_hands)),
-        Property::sometimes("work goes on", |_, world| has(world, |it| it.offset > 0)),
+        Property::sometimes("the partition gets a new owner", |_, world| {
+            has(world, |it| it.has_changed_hands)
+        }),
+        Property::sometimes("the group makes progress", |_, world| has(world, |it| it.offset > 0)),
     ]
 }
 

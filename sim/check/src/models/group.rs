@@ -12,8 +12,9 @@ use crate::world::{Budget, Mishap, Rules, Traffic, World};
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "group",
-    about: "two members join and leave, and hand partitions over, while heartbeats get lost and the coordinator dies",
-    beyond: "late requests to join, which the protocol cannot tell from new ones",
+    about: "two members join, leave and hand over partitions, while heartbeats are lost and the \
+         coordinator crashes",
+    beyond: "delayed join requests, which the protocol cannot distinguish from new ones",
     bound: None,
     depth: 10,
     finds: &[Flaw::AssignedBeforeRevoked],
@@ -43,10 +44,10 @@ fn properties() -> Vec<Property<Model>> {
     vec![
         Property::always("a partition has one owner", |model, world| model.holds(world, Rule::OneOwner)),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
-        Property::sometimes("one member has everything", |_, world: &World| {
+        Property::sometimes("one member owns all partitions", |_, world: &World| {
             world.members.iter().any(|member| member.owned.len() == 2)
         }),
-        Property::sometimes("each member has its part", |_, world: &World| {
+        Property::sometimes("each member owns a partition", |_, world: &World| {
             world.members.iter().all(|member| member.owned.len() == 1)
         }),
     ]

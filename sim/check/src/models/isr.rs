@@ -17,8 +17,8 @@ use crate::writer::LOG;
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "isr",
-    about: "a follower joins the ISR and leaves it, while one broker is silent, starts again or loses its disk",
-    beyond: "a third replica; the controller's end",
+    about: "a follower joins and leaves the ISR, while one broker is unreachable, restarts or loses its disk",
+    beyond: "a third replica; a controller failure",
     bound: None,
     depth: 6,
     finds: &[Flaw::FencedReplicaJoinsIsr, Flaw::ShrinkAppliedBeforeAck],
@@ -53,15 +53,17 @@ fn follower_lags(flaw: Option<Flaw>) -> World {
 
 fn properties() -> Vec<Property<Model>> {
     vec![
-        Property::always("who is in sync has what is committed", |model, world| {
+        Property::always("every ISR member has all committed records", |model, world| {
             model.holds(world, Rule::InSync)
         }),
-        Property::always("what is committed stays", |model, world| model.holds(world, Rule::Committed)),
+        Property::always("committed records are never lost", |model, world| {
+            model.holds(world, Rule::Committed)
+        }),
         Property::always("an epoch has one leader", |model, world| model.holds(world, Rule::OneLeader)),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
         Property::sometimes("the ISR grows", |_, world| has(world, |it| it.has_grown)),
         Property::sometimes("the ISR shrinks", |_, world| has(world, |it| it.has_shrunk)),
-        Property::sometimes("another broker leads", |_, world| has(world, |it| it.has_moved)),
+        Property::sometimes("another broker becomes leader", |_, world| has(world, |it| it.has_moved)),
     ]
 }
 

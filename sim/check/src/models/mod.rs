@@ -9,6 +9,7 @@ mod replication;
 mod transaction;
 
 use klamm_core::flaw::Flaw;
+use stateright::Model as _;
 
 use crate::model::Model;
 
@@ -28,6 +29,13 @@ pub struct Subject {
     pub finds: &'static [Flaw],
     /// Makes it, with a deliberate mistake in its nodes or without.
     pub model: fn(Option<Flaw>) -> Model,
+}
+
+impl Subject {
+    /// The names of its invariants, and of the states that it must reach.
+    pub fn properties(&self) -> Vec<&'static str> {
+        (self.model)(None).properties().iter().map(|property| property.name).collect()
+    }
 }
 
 const ALL: &[Subject] = &[

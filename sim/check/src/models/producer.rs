@@ -13,7 +13,7 @@ use crate::writer::Writer;
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "producer",
-    about: "a client repeats batches that were not answered, while connections break and the broker loses its power",
+    about: "a producer retries unacknowledged batches, while connections break and the broker loses power",
     beyond: "replicas",
     bound: None,
     depth: 6,
@@ -35,12 +35,14 @@ fn model(flaw: Option<Flaw>) -> Model {
 
 fn properties() -> Vec<Property<Model>> {
     vec![
-        Property::always("batches are there once, in order", |model, world| {
+        Property::always("each batch is in the log once and in order", |model, world| {
             model.holds(world, Rule::Sequence)
         }),
-        Property::always("what is acknowledged stays", |model, world| model.holds(world, Rule::Acknowledged)),
+        Property::always("acknowledged batches are never lost", |model, world| {
+            model.holds(world, Rule::Acknowledged)
+        }),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
-        Property::sometimes("something was sent again and is acknowledged", |_, world: &World| {
+        Property::sometimes("a retried batch is acknowledged", |_, world: &World| {
             world.writer.as_ref().is_some_and(|writer| writer.has_repeated && writer.is_heard())
         }),
     ]

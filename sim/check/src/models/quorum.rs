@@ -12,7 +12,7 @@ use crate::world::{Budget, Mishap, Rules, Traffic, World};
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "quorum",
-    about: "three voters elect leaders, while one loses its power, a connection breaks or an answer is late",
+    about: "three voters elect leaders, while one loses power, a connection breaks or a response is delayed",
     beyond: "more than one restart; five voters",
     bound: None,
     depth: 6,
@@ -41,6 +41,6 @@ fn properties() -> Vec<Property<Model>> {
         Property::always("an epoch has one leader", |model, world| model.holds(world, Rule::OneLeader)),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
         Property::sometimes("a leader is elected", |_, world: &World| !world.truth.leaders.is_empty()),
-        Property::sometimes("another leader follows", |_, world: &World| world.truth.leaders.len() > 1),
+        Property::sometimes("a second leader is elected", |_, world: &World| world.truth.leaders.len() > 1),
     ]
 }

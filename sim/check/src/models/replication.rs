@@ -17,8 +17,8 @@ use crate::world::{Budget, Mishap, Rules, Traffic, World};
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "replication",
-    about: "three voters with different logs agree on one, while leaders change and one loses its power",
-    beyond: "elections in parts",
+    about: "three voters reconcile different logs, while leaders change and one voter loses power",
+    beyond: "the individual steps of an election",
     bound: None,
     depth: 5,
     finds: &[Flaw::CommitPriorEpoch, Flaw::VoterFetchBeforeFlush],
@@ -69,11 +69,13 @@ fn begin(world: &mut World) {
 fn properties() -> Vec<Property<Model>> {
     vec![
         Property::always("an epoch has one leader", |model, world| model.holds(world, Rule::OneLeader)),
-        Property::always("what is committed stays", |model, world| model.holds(world, Rule::Committed)),
+        Property::always("committed records are never lost", |model, world| {
+            model.holds(world, Rule::Committed)
+        }),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
-        Property::sometimes("something is committed", |_, world: &World| !world.truth.committed.is_empty()),
-        Property::sometimes("a log is cut", |_, world: &World| world.truth.has_cut),
-        Property::sometimes("another leader follows", |_, world: &World| world.truth.leaders.len() > 4),
+        Property::sometimes("a record is committed", |_, world: &World| !world.truth.committed.is_empty()),
+        Property::sometimes("a log is truncated", |_, world: &World| world.truth.has_cut),
+        Property::sometimes("a second leader is elected", |_, world: &World| world.truth.leaders.len() > 4),
     ]
 }
 

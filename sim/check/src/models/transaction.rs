@@ -15,8 +15,8 @@ use crate::world::{Budget, Mishap, Rules, Traffic, World};
 
 pub(super) const SUBJECT: Subject = Subject {
     name: "transaction",
-    about: "a client commits or aborts two transactions, while requests arrive late and the coordinator dies",
-    beyond: "partitions on other brokers than the coordinator",
+    about: "a producer commits or aborts two transactions, while requests are delayed and the coordinator crashes",
+    beyond: "partitions on brokers other than the coordinator",
     bound: Some(12),
     depth: 6,
     finds: &[Flaw::DelayedEndTxn, Flaw::TimeoutAbortNoBump, Flaw::TxnBeginVolatile, Flaw::LsoOffByOne],
@@ -25,8 +25,8 @@ pub(super) const SUBJECT: Subject = Subject {
 
 pub(super) const OLD: Subject = Subject {
     name: "transaction-old",
-    about: "one transaction of the old protocol, whose records may arrive when it has ended",
-    beyond: "a second transaction: the protocol is known to mix them up",
+    about: "one transaction of the old protocol, whose records may arrive after it has ended",
+    beyond: "a second transaction, which the old protocol can confuse with the first",
     bound: None,
     depth: 8,
     finds: &[Flaw::LateProduceAfterAbort],
@@ -35,7 +35,7 @@ pub(super) const OLD: Subject = Subject {
 
 pub(super) const PIPELINE: Subject = Subject {
     name: "pipeline",
-    about: "a client commits what it has read and what it makes of it together, while requests arrive late",
+    about: "a client commits its input offset and its output in one transaction, while requests are delayed",
     beyond: "a second transaction; rebalances",
     bound: Some(6),
     depth: 6,
@@ -69,24 +69,26 @@ fn model(client: Transactor, flaw: Option<Flaw>) -> Model {
 
 fn properties() -> Vec<Property<Model>> {
     vec![
-        Property::always("a transaction shows as a whole or not at all", |model, world| {
+        Property::always("a transaction is visible completely or not at all", |model, world| {
             model.holds(world, Rule::Atomicity)
         }),
-        Property::always("nothing shows that was not committed", |model, world| {
+        Property::always("only committed records are visible", |model, world| {
             model.holds(world, Rule::AbortedRead)
         }),
-        Property::always("what was shown stays", |model, world| model.holds(world, Rule::Acknowledged)),
-        Property::always("records are there once", |model, world| model.holds(world, Rule::Sequence)),
-        Property::always("what was begun is ended", |model, world| model.holds(world, Rule::Ends)),
-        Property::always("a stable offset is not overtaken", |model, world| {
+        Property::always("visible records stay visible", |model, world| {
+            model.holds(world, Rule::Acknowledged)
+        }),
+        Property::always("no record is duplicated", |model, world| model.holds(world, Rule::Sequence)),
+        Property::always("no transaction hangs", |model, world| model.holds(world, Rule::Ends)),
+        Property::always("a stable offset has no pending transactional commit", |model, world| {
             model.holds(world, Rule::StableOffset)
         }),
         Property::always("no node fails", |model, world| model.holds(world, Rule::Assertions)),
         Property::sometimes("a transaction is committed", |_, world| has(world, Outcome::Committed)),
         Property::sometimes("a transaction is aborted", |_, world| has(world, Outcome::Aborted)),
-        Property::sometimes("a transaction takes too long", |_, world: &World| world.truth.has_timed_out),
+        Property::sometimes("a transaction times out", |_, world: &World| world.truth.has_timed_out),
         Property::sometimes(
-            "the coordinator dies when the end is decided and not everywhere",
+            "the coordinator crashes after the decision, before all markers are written",
             |_, world: &World| world.transactor.as_ref().is_some_and(|client| client.has_resumed),
         ),
     ]

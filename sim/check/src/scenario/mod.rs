@@ -30,7 +30,8 @@ pub fn can_be_told(subject: &Subject) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "in {} the order in which nodes hear of each other decides, and a scenario cannot say it; models with a client are told",
+        "the model {} depends on the order of messages between nodes, which a scenario cannot \
+             express; choose a model with a producer",
         subject.name
     ))
 }
@@ -41,15 +42,16 @@ pub fn can_be_told(subject: &Subject) -> Result<(), String> {
 /// Why there is none, in a sentence.
 pub fn tell(subject: &Subject, flaw: Flaw, violation: &Violation) -> Result<String, String> {
     let text = script::write(subject, flaw, violation)?;
-    let scenario =
-        parse(subject.name, "", &text).map_err(|error| format!("it cannot be read: {error}\n{text}"))?;
+    let scenario = parse(subject.name, "", &text)
+        .map_err(|error| format!("the generated scenario cannot be parsed: {error}\n{text}"))?;
     for seed in SEEDS {
         for flaw in [None, Some(flaw)] {
             let outcome = play(&scenario, seed, flaw, None);
             compare(&scenario, flaw, &outcome).map_err(|sentence| {
-                let with = flaw.map_or("without the mistake", |_| "with the mistake");
+                let with = flaw.map_or("without the bug", |_| "with the bug");
                 format!(
-                    "the simulator does not go the same way {with}: {sentence}; it was tried with\n\n{text}"
+                    "the simulator does not reproduce the result {with}: {sentence}; the scenario \
+                         was\n\n{text}"
                 )
             })?;
         }

@@ -51,7 +51,8 @@ pub(super) fn write(subject: &Subject, flaw: Flaw, violation: &Violation) -> Res
 fn head(subject: &Subject, flaw: Flaw, violation: &Violation, world: &World, path: &[Step]) -> String {
     let (slug, name) = (flaw.slug(), subject.name);
     let mut text = format!(
-        "title    Not true with {slug}: {}\nteaches  {}. Found by klamm check {name} --flaw {slug}: the shortest way to it.\n\n",
+        "title    Invariant violated with {slug}: {}\nteaches  {}. The shortest counterexample, \
+             found by klamm check {name} --flaw {slug}.\n\n",
         violation.property, violation.sentence
     );
     text += "machines n0\n";
@@ -133,7 +134,9 @@ impl Script<'_> {
         let client = self.client;
         let (api, does) = match &act.what {
             What::Add if matches!(act.fate, Fate::Done(_)) => return Ok(()),
-            What::Add => return Err("a scenario's client does not say apart what it writes to".to_owned()),
+            What::Add => {
+                return Err("a scenario cannot send AddPartitionsToTxn as a separate step".to_owned());
+            }
             What::Write { label, partition, begins, again } => {
                 if *begins {
                     self.line(format!("{client} begins"));

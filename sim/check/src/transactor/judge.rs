@@ -38,10 +38,10 @@ impl Transactor {
             for (partition, name) in names.iter().enumerate() {
                 let times = times(partition);
                 if times > 1 {
-                    return Err((Rule::Sequence, format!("{name} is there {times} times")));
+                    return Err((Rule::Sequence, format!("{name} appears {times} times")));
                 }
                 if transaction.shown[partition] && times == 0 {
-                    return Err((Rule::Acknowledged, format!("{name} was shown, and is gone")));
+                    return Err((Rule::Acknowledged, format!("{name} was visible and has disappeared")));
                 }
                 transaction.shown[partition] = times > 0;
             }
@@ -50,21 +50,22 @@ impl Transactor {
                 (0..PARTITIONS).filter(|at| transaction.shown[*at]).map(|at| names[at].as_str()).collect();
             match outcome.breaks(some, all) {
                 Some(Check::Abr) => {
-                    let sentence = format!("{} is shown of a transaction: {outcome}", shown.join(" and "));
+                    let sentence = format!("{} of a transaction is visible: {outcome}", shown.join(" and "));
                     return Err((Rule::AbortedRead, sentence));
                 }
                 Some(_) if is_over && !sight.hangs => {
                     let shown = if some { shown.join(" and ") } else { "nothing".to_owned() };
-                    let sentence =
-                        format!("of a transaction with {}, {shown} is shown: {outcome}", names.join(" and "));
+                    let sentence = format!(
+                        "of a transaction with {}, the visible part is {shown}: {outcome}",
+                        names.join(" and ")
+                    );
                     return Err((Rule::Atomicity, sentence));
                 }
                 _ => {}
             }
         }
         if is_over && sight.hangs {
-            let sentence =
-                "a partition has an open transaction, and its coordinator knows of none: nobody will end it";
+            let sentence = "hanging transaction: it is open in a partition, but unknown to its coordinator";
             return Err((Rule::Ends, sentence.to_owned()));
         }
         Ok(())
@@ -77,7 +78,8 @@ impl Transactor {
             Some(offset) if waits && sight.state == "Ongoing" => {
                 let next = self.transactions.len();
                 let sentence = format!(
-                    "offset {offset} is told as stable, and a transaction that is open has committed offset {next}"
+                    "offset {offset} is returned as stable, but an open transaction has committed \
+                         offset {next}"
                 );
                 Err((Rule::StableOffset, sentence))
             }

@@ -217,7 +217,7 @@ impl Transactor {
     pub(crate) fn next_in_words(&self) -> String {
         let again = if self.again.is_some() { " again" } else { "" };
         match self.next() {
-            Some(InFlight::Add) => format!("says what its transaction writes to{again}"),
+            Some(InFlight::Add) => format!("sends AddPartitionsToTxn{again}"),
             Some(InFlight::Write(OFFSET)) if self.processes => {
                 format!("commits an offset in its transaction{again}")
             }
@@ -227,7 +227,7 @@ impl Transactor {
             }
             Some(InFlight::End(true)) => format!("commits{again}"),
             Some(InFlight::End(false)) => format!("aborts{again}"),
-            None => "rests".to_owned(),
+            None => "is idle".to_owned(),
         }
     }
 

@@ -141,7 +141,7 @@ impl Restore {
                 let ids: Vec<i32> = parts.readable.iter().map(Part::id).collect();
                 Err(Failure::new(
                     Exit::Usage,
-                    "cannot tell where to restore",
+                    "cannot determine where to restore",
                     format!("the backup holds {}", report::nodes(&ids)),
                 )
                 .next("give each node's server.properties with --config, or one node with --node and --data"))
@@ -169,13 +169,13 @@ fn check_fit(target: &Target, part: &Part) -> Outcome {
     if target.directories.len() != count {
         let why =
             format!("the backup has {count} data directories, and {} are given", target.directories.len());
-        return refuse(why, "give as many in log.dirs and metadata.log.dir, or with --data");
+        return refuse(why, "specify the same number in log.dirs and metadata.log.dir, or with --data");
     }
     if let (Some(ours), Some(theirs)) = (&target.state.cluster_id, &node.cluster_id)
         && ours.text().trim_end_matches("==") != theirs.text().trim_end_matches("==")
     {
         return refuse(
-            format!("the backup is of cluster {theirs}, not of cluster {ours}"),
+            format!("the backup belongs to cluster {theirs}, not to cluster {ours}"),
             "check cluster.id",
         );
     }

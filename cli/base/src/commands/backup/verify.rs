@@ -173,7 +173,8 @@ fn print(
     report::print_list("Warning: ", &findings.warnings);
     report::print_list("Problem: ", &findings.problems);
     if let Some(assessment) = assessment.filter(|_| findings.problems.is_empty()) {
-        let extent = if assessment.missing_nodes.is_empty() { "covers every node" } else { "covers a part" };
+        let extent =
+            if assessment.missing_nodes.is_empty() { "covers every node" } else { "covers only a part" };
         print_line(&format!(
             "The backup is valid and {extent} of cluster {}.",
             printable(&assessment.cluster_id.text())

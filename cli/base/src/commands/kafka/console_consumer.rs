@@ -25,58 +25,59 @@ use crate::render::print_line;
 pub struct KafkaConsoleConsumer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long, required_unless_present = "include")]
     topic: Option<String>,
-    /// Regular expression of topics to read
+    /// Regular expression of the topics to consume
     #[arg(long, conflicts_with_all = ["topic", "partition"])]
     include: Option<String>,
-    /// Only this partition
+    /// Consume only this partition
     #[arg(long, requires = "topic")]
     partition: Option<i32>,
-    /// Where to begin in the partition: an offset, earliest, or latest
+    /// Start position in the partition: an offset, earliest or latest
     #[arg(long, requires = "partition")]
     offset: Option<String>,
-    /// Without committed offset, begin at the first record
+    /// Start at the earliest offset if the group has no committed offset
     #[arg(long)]
     from_beginning: bool,
-    /// End after so many records
+    /// Exit after this many records
     #[arg(long)]
     max_messages: Option<u64>,
-    /// End when nothing comes for so long
+    /// Exit if no record arrives for this many milliseconds
     #[arg(long)]
     timeout_ms: Option<u64>,
-    /// Name of the group; one of its own if not given
+    /// Consumer group id [default: a generated id]
     #[arg(long, conflicts_with = "partition")]
     group: Option<String>,
-    /// read_uncommitted, which is the default, or read_committed
+    /// read_uncommitted (the default) or read_committed
     #[arg(long)]
     isolation_level: Option<String>,
-    /// The class that prints: DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter; for internal topics
-    /// OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter
+    /// Formatter class: DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter; for internal topics
+    /// OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter,
+    /// ShareGroupMessageFormatter
     #[arg(long, value_name = "CLASS")]
     formatter: Option<String>,
-    /// What is printed: print.key, print.value, print.partition, print.offset, print.timestamp, print.headers,
-    /// print.epoch, key.separator, line.separator, headers.separator, null.literal, key.deserializer, value.deserializer,
-    /// headers.deserializer
+    /// Formatter property: print.key, print.value, print.partition, print.offset, print.timestamp, print.headers,
+    /// print.epoch, key.separator, line.separator, headers.separator, null.literal, key.deserializer,
+    /// value.deserializer, headers.deserializer
     #[arg(long = "formatter-property", alias = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// A properties file with the same
+    /// A file of formatter properties
     #[arg(long, value_name = "FILE")]
     formatter_config: Option<PathBuf>,
-    /// How keys are read: Kafka's class, such as org.apache.kafka.common.serialization.LongDeserializer
+    /// Deserializer class for keys, such as org.apache.kafka.common.serialization.LongDeserializer
     #[arg(long, value_name = "CLASS")]
     key_deserializer: Option<String>,
-    /// How values are read
+    /// Deserializer class for values
     #[arg(long, value_name = "CLASS")]
     value_deserializer: Option<String>,
-    /// Go on behind a record that cannot be printed
+    /// Skip a record that cannot be formatted instead of exiting
     #[arg(long)]
     skip_message_on_error: bool,
-    /// For Kafka's own tests
+    /// Print lifecycle events for Kafka's system tests
     #[arg(long, hide = true)]
     enable_systest_events: bool,
-    /// A setting of the consumer, such as auto.offset.reset=earliest; stronger than --command-config
+    /// A consumer property, such as auto.offset.reset=earliest; overrides --command-config
     #[arg(long = "command-property", alias = "consumer-property", value_name = "NAME=VALUE",
           value_parser = parse_property)]
     consumer_properties: Vec<(String, String)>,
@@ -107,7 +108,7 @@ impl KafkaConsoleConsumer {
         };
         let consumed = consume(&admin.runtime, config, source, &until, take)?;
         if consumed.silent {
-            eprintln!("Nothing came for {} ms.", self.timeout_ms.unwrap_or_default());
+            eprintln!("No record arrived for {} ms.", self.timeout_ms.unwrap_or_default());
         }
         eprintln!("Processed a total of {} messages", consumed.count);
         if self.enable_systest_events {
@@ -143,13 +144,13 @@ impl KafkaConsoleConsumer {
             config.group = None;
         }
         if self.from_beginning && config.auto_offset_reset != OffsetReset::Earliest {
-            let why = "auto.offset.reset says something else; leave out one of them";
-            return Err(Failure::new(Exit::Usage, "cannot begin at the first record", why));
+            let why = "it conflicts with auto.offset.reset; remove one of them";
+            return Err(Failure::new(Exit::Usage, "cannot use --from-beginning", why));
         }
         if let Some(level) = &self.isolation_level {
             config.isolation = isolation(level).ok_or_else(|| {
-                let what = format!("`{level}` is no isolation level");
-                Failure::new(Exit::Usage, what, "it is read_committed or read_uncommitted")
+                let what = format!("invalid isolation level `{level}`");
+                Failure::new(Exit::Usage, what, "expected read_committed or read_uncommitted")
             })?;
         }
         Ok(config)
@@ -179,7 +180,7 @@ impl KafkaConsoleConsumer {
                 Some("latest") => StartAt::Latest,
                 Some(offset) => StartAt::Offset(offset.parse().map_err(|_| {
                     let what = format!("The provided offset value '{offset}' is incorrect");
-                    Failure::new(Exit::Usage, what, "it is earliest, latest, or a number")
+                    Failure::new(Exit::Usage, what, "expected earliest, latest or a number")
                 })?),
                 None if self.from_beginning => StartAt::Earliest,
                 None => StartAt::Latest,

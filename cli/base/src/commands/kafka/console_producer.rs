@@ -24,57 +24,57 @@ use crate::properties::Properties;
 pub struct KafkaConsoleProducer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to write to
+    /// Topic to produce to
     #[arg(long)]
     topic: String,
-    /// How lines are read: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator,
+    /// Reader property: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator,
     /// headers.key.separator, null.marker, ignore.error
     #[arg(long = "reader-property", alias = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// Compress batches; gzip if no codec is named
+    /// Compression codec; gzip if the option has no value
     #[arg(long, value_name = "CODEC", num_args = 0..=1, default_missing_value = "gzip")]
     compression_codec: Option<String>,
-    /// A properties file for how lines are read
+    /// A file of reader properties
     #[arg(long, value_name = "FILE")]
     reader_config: Option<PathBuf>,
-    /// A setting of the producer, such as acks=1; stronger than --command-config
+    /// A producer property, such as acks=1; overrides --command-config
     #[arg(long = "command-property", alias = "producer-property", value_name = "NAME=VALUE",
           value_parser = parse_property)]
     producer_properties: Vec<(String, String)>,
-    /// Wait for each record before the next line is read
+    /// Wait for each acknowledgement before reading the next line
     #[arg(long)]
     sync: bool,
-    /// How many replicas must hold a record: 0, 1, or all, which is the default
+    /// Required acknowledgements: 0, 1 or all (the default)
     #[arg(long, value_enum)]
     request_required_acks: Option<AcksChoice>,
-    /// Bytes after which a batch does not wait [default: 16384]
+    /// Batch size in bytes [default: 16384]
     #[arg(long, alias = "max-partition-memory-bytes")]
     batch_size: Option<usize>,
-    /// How long a batch waits for more, in milliseconds [default: 1000]
+    /// Time to wait for more records before sending a batch, in milliseconds [default: 1000]
     #[arg(long = "timeout", value_name = "MS")]
     linger_ms: Option<u32>,
-    /// How long a record may wait for its topic, in milliseconds [default: 60000]
+    /// Maximum time to wait for topic metadata, in milliseconds [default: 60000]
     #[arg(long, value_name = "MS")]
     max_block_ms: Option<u32>,
-    /// How long a broker may take to answer, in milliseconds [default: 30000]
+    /// Request timeout in milliseconds [default: 30000]
     #[arg(long, value_name = "MS")]
     request_timeout_ms: Option<u32>,
-    /// How often a record is sent again [default: as often as its time allows]
+    /// Maximum number of retries [default: until the delivery timeout]
     #[arg(long, value_name = "COUNT")]
     message_send_max_retries: Option<u32>,
-    /// How long to wait before that, in milliseconds [default: 100]
+    /// Delay before a retry, in milliseconds [default: 100]
     #[arg(long, value_name = "MS")]
     retry_backoff_ms: Option<u32>,
-    /// How old metadata may get, in milliseconds [default: 300000]
+    /// Maximum age of metadata, in milliseconds [default: 300000]
     #[arg(long, value_name = "MS")]
     metadata_expiry_ms: Option<u32>,
-    /// Bytes of records that may wait [default: 33554432]
+    /// Buffer size for unsent records, in bytes [default: 33554432]
     #[arg(long, value_name = "BYTES")]
     max_memory_bytes: Option<usize>,
-    /// Taken and ignored: the system chooses
+    /// Ignored: the operating system chooses the size
     #[arg(long, hide = true, value_name = "BYTES")]
     socket_buffer_size: Option<usize>,
-    /// Taken if it is Kafka's LineMessageReader
+    /// Reader class; only Kafka's LineMessageReader is supported
     #[arg(long, hide = true, value_name = "CLASS")]
     line_reader: Option<String>,
 }
@@ -113,7 +113,7 @@ impl LineReader {
         match given.keys().next() {
             None => Ok(reader),
             Some(name) => {
-                Err(Failure::new(Exit::Usage, format!("`{name}` is no property of the reader"), "see --help"))
+                Err(Failure::new(Exit::Usage, format!("unknown reader property `{name}`"), "see --help"))
             }
         }
     }
@@ -213,8 +213,8 @@ impl KafkaConsoleProducer {
         config.compression = match &self.compression_codec {
             None => config.compression,
             Some(name) => Codec::from_name(name).ok_or_else(|| {
-                let what = format!("`{name}` is no codec");
-                Failure::new(Exit::Usage, what, "it is none, gzip, snappy, lz4 or zstd")
+                let what = format!("unknown compression codec `{name}`");
+                Failure::new(Exit::Usage, what, "expected none, gzip, snappy, lz4 or zstd")
             })?,
         };
         let least = config.linger_ms.saturating_add(config.cluster.request_timeout_ms);

@@ -28,46 +28,46 @@ const POLL_MS: u32 = 1_000;
 pub struct KafkaConsoleShareConsumer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long)]
     topic: String,
-    /// Name of the share group [default: console-share-consumer]
+    /// Share group id [default: console-share-consumer]
     #[arg(long)]
     group: Option<String>,
-    /// End after so many records
+    /// Exit after this many records
     #[arg(long, value_name = "COUNT")]
     max_messages: Option<u64>,
-    /// End when nothing comes for so long
+    /// Exit if no record arrives for this many milliseconds
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<u64>,
-    /// Nobody shall be given the records again
+    /// Reject the records, so that they are not delivered again
     #[arg(long, conflicts_with = "release")]
     reject: bool,
-    /// Others shall be given the records again
+    /// Release the records, so that they are delivered again
     #[arg(long)]
     release: bool,
-    /// Go on behind a record that cannot be printed, which nobody is given again
+    /// Reject a record that cannot be formatted instead of exiting
     #[arg(long)]
     reject_message_on_error: bool,
-    /// The class that prints, as for kafka-console-consumer
+    /// Formatter class, as for kafka-console-consumer
     #[arg(long, value_name = "CLASS")]
     formatter: Option<String>,
-    /// What is printed, as for kafka-console-consumer; also print.delivery
+    /// Formatter property, as for kafka-console-consumer; also print.delivery
     #[arg(long = "formatter-property", alias = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// A properties file with the same
+    /// A file of formatter properties
     #[arg(long, value_name = "FILE")]
     formatter_config: Option<PathBuf>,
-    /// How keys are read: Kafka's class, such as org.apache.kafka.common.serialization.LongDeserializer
+    /// Deserializer class for keys, such as org.apache.kafka.common.serialization.LongDeserializer
     #[arg(long, value_name = "CLASS")]
     key_deserializer: Option<String>,
-    /// How values are read
+    /// Deserializer class for values
     #[arg(long, value_name = "CLASS")]
     value_deserializer: Option<String>,
-    /// For Kafka's own tests
+    /// Print lifecycle events for Kafka's system tests
     #[arg(long, hide = true)]
     enable_systest_events: bool,
-    /// A setting of the consumer, such as client.id=x; stronger than --command-config
+    /// A consumer property, such as client.id=x; overrides --command-config
     #[arg(long = "command-property", alias = "consumer-property", value_name = "NAME=VALUE",
           value_parser = parse_property)]
     consumer_properties: Vec<(String, String)>,
@@ -98,7 +98,7 @@ impl KafkaConsoleShareConsumer {
         let mut count = 0;
         let done = runtime.block_on(async {
             let mut signals = Signals::new()
-                .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+                .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
             client.command(ShareCommand::Subscribe([self.topic.as_str().into()].into())).await;
             let done = tokio::select! {
                 done = self.read(&mut client, &formatter, &mut count) => done,

@@ -22,46 +22,46 @@ use crate::when::{now_ms, show_time};
 pub struct KafkaConsumerPerfTest {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long, required_unless_present = "include")]
     topic: Option<String>,
-    /// Regular expression of topics to read
+    /// Regular expression of the topics to consume
     #[arg(long, conflicts_with = "topic")]
     include: Option<String>,
     /// Number of records
     #[arg(long, alias = "messages", value_name = "COUNT")]
     num_records: u64,
-    /// Name of the group; one of its own if not given
+    /// Consumer group id [default: a generated id]
     #[arg(long)]
     group: Option<String>,
-    /// Bytes of one partition in one answer
+    /// Maximum bytes per partition in a fetch response
     #[arg(long, value_name = "BYTES", default_value_t = 1_048_576)]
     fetch_size: i32,
-    /// A setting of the consumer, such as client.id=x; stronger than --command-config
+    /// A consumer property, such as client.id=x; overrides --command-config
     #[arg(long = "command-property", value_name = "NAME=VALUE", value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// Without committed offset, begin at the end rather than at the first record
+    /// Start at the log end instead of the earliest offset if the group has no committed offset
     #[arg(long)]
     from_latest: bool,
-    /// Taken and ignored: the system chooses
+    /// Ignored: the operating system chooses the size
     #[arg(long, hide = true, value_name = "BYTES")]
     socket_buffer_size: Option<i64>,
-    /// Taken and ignored: there are no such figures
+    /// Ignored: client metrics are not available
     #[arg(long, hide = true)]
     print_metrics: bool,
-    /// Say how it goes in between
+    /// Print statistics at each reporting interval
     #[arg(long)]
     show_detailed_stats: bool,
-    /// End when nothing comes for so many milliseconds
+    /// Exit if no record arrives for this many milliseconds
     #[arg(long, value_name = "MS", default_value_t = 10_000)]
     timeout: u64,
-    /// How often to say how it goes, in milliseconds
+    /// Interval between progress reports, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..))]
     reporting_interval: u64,
-    /// Taken and ignored: times are shown as 2026-01-31 12:00:00:000, in UTC
+    /// Ignored: times are printed as 2026-01-31 12:00:00:000, in UTC
     #[arg(long, hide = true, value_name = "FORMAT")]
     date_format: Option<String>,
-    /// Print no header
+    /// Do not print the header
     #[arg(long)]
     hide_header: bool,
 }
@@ -181,7 +181,11 @@ impl KafkaConsumerPerfTest {
                     }
                     Some(_) => {}
                     None => {
-                        return Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended"));
+                        return Err(Failure::new(
+                            Exit::Failure,
+                            "cannot consume",
+                            "the consumer stopped unexpectedly",
+                        ));
                     }
                 }
             }

@@ -11,49 +11,49 @@ use crate::exit::Outcome;
 /// Shows what is in segments, indexes, snapshots and checkpoints, with the flags of Kafka's tool.
 #[derive(Debug, Args)]
 pub struct KafkaDumpLog {
-    /// Files
+    /// Files to dump, separated by commas
     #[arg(long, value_name = "FILE,...", value_delimiter = ',', required = true)]
     files: Vec<PathBuf>,
-    /// Also the records
+    /// Also print the records with their keys and values
     #[arg(long)]
     print_data_log: bool,
-    /// Also the records, without what they say
+    /// Also print the records, without their keys and values
     #[arg(long)]
     deep_iteration: bool,
-    /// Only what records say, without offsets and times, and without control records
+    /// Print only keys and values: no offsets, timestamps or control records
     #[arg(long)]
     skip_record_metadata: bool,
-    /// Decode the records of __consumer_offsets, which is done anyway
+    /// Decode the records of __consumer_offsets (always enabled)
     #[arg(long)]
     offsets_decoder: bool,
     /// Decode the records of __transaction_state
     #[arg(long)]
     transaction_log_decoder: bool,
-    /// Decode the records of __cluster_metadata, which is done anyway
+    /// Decode the records of __cluster_metadata (always enabled)
     #[arg(long)]
     cluster_metadata_decoder: bool,
     /// Decode the records of __share_group_state
     #[arg(long)]
     share_group_state_decoder: bool,
-    /// Taken and ignored: there is no tiered storage whose records could be decoded
+    /// Ignored: Klamm has no tiered storage
     #[arg(long, hide = true)]
     remote_log_metadata_decoder: bool,
-    /// Taken and ignored: whole files are read, and checked
+    /// Ignored: files are always read and checked completely
     #[arg(long, hide = true, value_name = "BYTES")]
     max_message_size: Option<i64>,
-    /// Taken and ignored, as above
+    /// Ignored: files are always read completely
     #[arg(long, hide = true, value_name = "BYTES")]
     max_bytes: Option<i64>,
-    /// Taken and ignored, as above
+    /// Ignored: files are always read completely
     #[arg(long, hide = true)]
     index_sanity_check: bool,
-    /// Taken and ignored, as above
+    /// Ignored: files are always read completely
     #[arg(long, hide = true)]
     verify_index_only: bool,
-    /// Taken and ignored: text is printed as it is
+    /// Ignored: keys and values are printed as text
     #[arg(long, hide = true, value_name = "CLASS")]
     key_decoder_class: Option<String>,
-    /// Taken and ignored, as above
+    /// Ignored: files are always read completely
     #[arg(long, hide = true, value_name = "CLASS")]
     value_decoder_class: Option<String>,
 }

@@ -34,31 +34,31 @@ pub struct KafkaE2eLatency {
     /// Brokers to connect to
     #[arg(long, value_name = "HOST:PORT,...")]
     bootstrap_server: String,
-    /// Topic to write to and to read; it is made if it is not there
+    /// Topic to produce to and consume from; created if missing
     #[arg(long)]
     topic: String,
     /// Number of records
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     num_records: u64,
-    /// How many replicas must hold a record: 1 or all
+    /// Required acknowledgements: 1 or all
     #[arg(long, value_enum)]
     producer_acks: AcksChoice,
-    /// Bytes of each value
+    /// Value size in bytes
     #[arg(long, value_name = "BYTES")]
     record_size: usize,
-    /// Bytes of each key
+    /// Key size in bytes
     #[arg(long, value_name = "BYTES", default_value_t = 0)]
     record_key_size: usize,
     /// Number of headers
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     num_headers: usize,
-    /// Bytes of each header's name
+    /// Header key size in bytes
     #[arg(long, value_name = "BYTES", default_value_t = 0)]
     record_header_key_size: usize,
-    /// Bytes of each header's value; -1 for none
+    /// Header value size in bytes; -1 for null
     #[arg(long, value_name = "BYTES", default_value_t = 0, allow_negative_numbers = true)]
     record_header_size: i64,
-    /// A properties file for the clients
+    /// A client properties file
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
 }
@@ -72,7 +72,7 @@ impl KafkaE2eLatency {
     pub fn run(self, _: &Context) -> Outcome {
         let acks = self.producer_acks.acks();
         if acks == Acks::None {
-            let why = "latency needs an acknowledgement: it is 1 or all";
+            let why = "measuring latency needs an acknowledgement; use 1 or all";
             return Err(Failure::new(Exit::Usage, "Invalid value for --producer-acks", why));
         }
         let properties = ClientProperties::read(self.command_config.as_deref(), &[])?;
@@ -183,7 +183,13 @@ async fn written(producer: &mut Client<Producer>) -> Outcome {
                 return Err(Failure::new(Exit::Failure, "a record was not written", reason));
             }
             Some(_) => {}
-            None => return Err(Failure::new(Exit::Failure, "cannot write", "the producer has ended")),
+            None => {
+                return Err(Failure::new(
+                    Exit::Failure,
+                    "cannot produce",
+                    "the producer stopped unexpectedly",
+                ));
+            }
         }
     }
 }
@@ -196,7 +202,13 @@ async fn polled(consumer: &mut Client<Consumer>) -> Result<Vec<ConsumerRecord>, 
                 return Err(Failure::new(Exit::Failure, "cannot consume", error));
             }
             Some(_) => {}
-            None => return Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended")),
+            None => {
+                return Err(Failure::new(
+                    Exit::Failure,
+                    "cannot consume",
+                    "the consumer stopped unexpectedly",
+                ));
+            }
         }
     }
 }
@@ -204,12 +216,12 @@ async fn polled(consumer: &mut Client<Consumer>) -> Result<Vec<ConsumerRecord>, 
 /// What came has to be what was sent, and nothing else.
 fn check(sent: &ProducerRecord, records: &[ConsumerRecord]) -> Outcome {
     let why = match records {
-        [] => format!("nothing came for {} s", PATIENCE.as_secs()),
+        [] => format!("no record arrived for {} s", PATIENCE.as_secs()),
         [one] if (&one.key, &one.value, &one.headers) == (&sent.key, &sent.value, &sent.headers) => {
             return Ok(());
         }
-        [_] => "what came is not what was sent".to_owned(),
-        _ => "somebody else writes to the topic".to_owned(),
+        [_] => "the consumed record differs from the produced one".to_owned(),
+        _ => "another producer is writing to the topic".to_owned(),
     };
-    Err(Failure::new(Exit::Failure, "cannot measure", why))
+    Err(Failure::new(Exit::Failure, "cannot measure the latency", why))
 }

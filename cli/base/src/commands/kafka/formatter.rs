@@ -48,10 +48,10 @@ impl Formatter {
             "LoggingMessageFormatter" => Ok(Self::Logging(Box::new(Columns::new(properties)?))),
             "NoOpMessageFormatter" => Ok(Self::Nothing),
             _ => {
-                let why = "it is DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, \
-                           OffsetsMessageFormatter, GroupMetadataMessageFormatter, TransactionLogMessageFormatter \
-                           or ShareGroupMessageFormatter";
-                let what = || Failure::new(Exit::Usage, format!("`{name}` cannot print records here"), why);
+                let why = "expected DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, \
+                     OffsetsMessageFormatter, GroupMetadataMessageFormatter, \
+                     TransactionLogMessageFormatter or ShareGroupMessageFormatter";
+                let what = || Failure::new(Exit::Usage, format!("unsupported formatter `{name}`"), why);
                 Kind::of_class(name).map(Self::Coordinator).ok_or_else(what)
             }
         }
@@ -126,7 +126,7 @@ impl Columns {
         match given.keys().find(|name| !name.contains(".deserializer.")) {
             None => Ok(columns),
             Some(name) => {
-                let what = format!("`{name}` is no property of the formatter");
+                let what = format!("unknown formatter property `{name}`");
                 Err(Failure::new(Exit::Usage, what, "see --help"))
             }
         }
@@ -245,8 +245,8 @@ impl Reader {
             "BooleanDeserializer" => Self::Boolean,
             "VoidDeserializer" => Self::Void,
             _ => {
-                let why = "only those of org.apache.kafka.common.serialization are built in";
-                return Err(Failure::new(Exit::Usage, format!("cannot read with `{class}`"), why));
+                let why = "only the deserializers of org.apache.kafka.common.serialization are built in";
+                return Err(Failure::new(Exit::Usage, format!("unsupported deserializer `{class}`"), why));
             }
         })
     }
@@ -262,9 +262,9 @@ impl Reader {
             Self::Boolean => match exactly(bytes)? {
                 [0] => "false".to_owned(),
                 [1] => "true".to_owned(),
-                [other] => return Err(unreadable(&format!("{other} is neither false nor true"))),
+                [other] => return Err(unreadable(&format!("{other} is not a boolean (0 or 1)"))),
             },
-            Self::Void => return Err(unreadable("there is something where nothing should be")),
+            Self::Void => return Err(unreadable("VoidDeserializer expects null data")),
         };
         Ok(text.into())
     }

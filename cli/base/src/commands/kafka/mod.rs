@@ -42,7 +42,7 @@ pub struct KafkaServer {
     /// Brokers to connect to
     #[arg(long, alias = "broker-list", value_name = "HOST:PORT,...")]
     pub bootstrap_server: String,
-    /// A properties file for the client
+    /// A client properties file
     #[arg(long, aliases = ["producer.config", "consumer.config", "consumer-config", "admin.config"], value_name = "FILE")]
     pub command_config: Option<PathBuf>,
 }
@@ -86,7 +86,7 @@ impl TopicFilter {
 pub fn parse_property(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
-        None => Err("it must be name=value".into()),
+        None => Err("expected NAME=VALUE".into()),
     }
 }
 

@@ -31,50 +31,50 @@ const UNDER_WAY_MAX: usize = 100_000;
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("payload").required(true))]
 pub struct KafkaProducerPerfTest {
-    /// Brokers to connect to; else bootstrap.servers of the properties
+    /// Brokers to connect to [default: bootstrap.servers of the properties]
     #[arg(long, value_name = "HOST:PORT,...")]
     bootstrap_server: Option<String>,
-    /// Topic to write to
+    /// Topic to produce to
     #[arg(long)]
     topic: String,
     /// Number of records
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     num_records: u64,
-    /// Bytes of each record
+    /// Record size in bytes
     #[arg(long, value_name = "BYTES", group = "payload")]
     record_size: Option<usize>,
-    /// Take records from this file at random
+    /// Choose payloads at random from this file
     #[arg(long, value_name = "FILE", group = "payload")]
     payload_file: Option<PathBuf>,
-    /// Records are numbers that grow
+    /// Use increasing integers as payloads
     #[arg(long, group = "payload")]
     payload_monotonic: bool,
-    /// What stands between two records of the file
+    /// Delimiter between the payloads in the file
     #[arg(long, default_value = "\\n")]
     payload_delimiter: String,
-    /// Records per second at most; -1 for as many as possible
+    /// Maximum records per second; -1 for no limit
     #[arg(long, allow_negative_numbers = true)]
     throughput: f64,
-    /// Settings of the producer, such as linger.ms=10; stronger than --command-config
+    /// Producer properties, such as linger.ms=10; they override --command-config
     #[arg(long = "command-property", alias = "producer-props", value_name = "NAME=VALUE", num_args = 1..,
           value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// A properties file for the producer
+    /// A producer properties file
     #[arg(long, alias = "producer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Taken and ignored: there are no such figures
+    /// Ignored: client metrics are not available
     #[arg(long, hide = true)]
     print_metrics: bool,
-    /// Write in transactions with this id
+    /// Produce in transactions with this transactional id
     #[arg(long, value_name = "ID")]
     transactional_id: Option<String>,
-    /// Commit after so many milliseconds
+    /// Commit each transaction after this many milliseconds
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]
     transaction_duration_ms: Option<u64>,
-    /// The first records do not count for the second summary
+    /// Number of initial records to exclude from the steady-state summary
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     warmup_records: u64,
-    /// How often to say how it goes, in milliseconds
+    /// Interval between progress reports, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..))]
     reporting_interval: u64,
 }
@@ -86,7 +86,7 @@ impl KafkaProducerPerfTest {
     /// The sentence for stderr and the exit code.
     pub fn run(self, _: &Context) -> Outcome {
         if self.warmup_records >= self.num_records {
-            let why = "--warmup-records must be fewer than --num-records";
+            let why = "--warmup-records must be less than --num-records";
             return Err(Failure::new(Exit::Usage, "nothing would be measured", why));
         }
         let properties = ClientProperties::read(self.command_config.as_deref(), &self.properties)?;
@@ -130,7 +130,7 @@ impl KafkaProducerPerfTest {
         if self.transaction_duration_ms.is_some() && config.transactional_id.is_none() {
             config.transactional_id = Some(format!("performance-producer-{}", std::process::id()).into());
         }
-        config.check().map_err(|why| Failure::new(Exit::Usage, "cannot write with these settings", why))?;
+        config.check().map_err(|why| Failure::new(Exit::Usage, "invalid producer configuration", why))?;
         Ok(config)
     }
 
@@ -146,7 +146,7 @@ impl KafkaProducerPerfTest {
         let pieces: Vec<Bytes> = pieces.map(|piece| Bytes::copy_from_slice(piece.as_bytes())).collect();
         if pieces.is_empty() {
             let what = format!("cannot use {}", file.display());
-            return Err(Failure::new(Exit::Usage, what, "there is no record in it"));
+            return Err(Failure::new(Exit::Usage, what, "it contains no payload"));
         }
         print_line(&format!("Number of records read: {}", pieces.len()));
         Ok(Payloads::Chosen(pieces, Rng::new(0)))
@@ -285,7 +285,7 @@ impl Run {
                 _ => {}
             }
         }
-        Err(Failure::new(Exit::Failure, "cannot write", "the producer has ended"))
+        Err(Failure::new(Exit::Failure, "cannot produce", "the producer stopped unexpectedly"))
     }
 
     fn on_outcome(&mut self, outcome: &ProducerOutcome) {

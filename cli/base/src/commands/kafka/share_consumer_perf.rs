@@ -25,46 +25,46 @@ use crate::when::now_ms;
 pub struct KafkaShareConsumerPerfTest {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long)]
     topic: String,
     /// Number of records
     #[arg(long, alias = "messages", value_name = "COUNT")]
     num_records: u64,
-    /// Name of the share group
+    /// Share group id
     #[arg(long, default_value = "perf-share-consumer")]
     group: String,
-    /// Number of members
+    /// Number of share consumers
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     threads: u16,
-    /// Bytes of one answer
+    /// Maximum bytes in a fetch response
     #[arg(long, value_name = "BYTES", default_value_t = 1_048_576)]
     fetch_size: i32,
-    /// End when nothing comes for so many milliseconds
+    /// Exit if no record arrives for this many milliseconds
     #[arg(long, value_name = "MS", default_value_t = 10_000)]
     timeout: u64,
-    /// Say how it goes in between
+    /// Print statistics at each reporting interval
     #[arg(long)]
     show_detailed_stats: bool,
-    /// At the end, say what each member has read
+    /// Print statistics for each consumer at the end
     #[arg(long)]
     show_consumer_stats: bool,
-    /// How often to say how it goes, in milliseconds
+    /// Interval between progress reports, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..))]
     reporting_interval: u64,
-    /// Print no header
+    /// Do not print the header
     #[arg(long)]
     hide_header: bool,
-    /// A setting of the consumers, such as client.id=x; stronger than --command-config
+    /// A consumer property, such as client.id=x; overrides --command-config
     #[arg(long = "command-property", value_name = "NAME=VALUE", value_parser = parse_property)]
     properties: Vec<(String, String)>,
-    /// Taken and ignored: the system chooses
+    /// Ignored: the operating system chooses the size
     #[arg(long, hide = true, value_name = "BYTES")]
     socket_buffer_size: Option<i64>,
-    /// Taken and ignored: there are no such figures
+    /// Ignored: client metrics are not available
     #[arg(long, hide = true)]
     print_metrics: bool,
-    /// Taken and ignored: times are shown as 2026-01-31 12:00:00:000, in UTC
+    /// Ignored: times are printed as 2026-01-31 12:00:00:000, in UTC
     #[arg(long, hide = true, value_name = "FORMAT")]
     date_format: Option<String>,
 }

@@ -28,34 +28,34 @@ const FAREWELL: Duration = Duration::from_secs(5);
 pub struct KafkaVerifiableConsumer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long)]
     topic: String,
-    /// Name of the group
+    /// Consumer group id
     #[arg(long, value_name = "GROUP")]
     group_id: String,
-    /// Makes a static member, which keeps its partitions while it restarts
+    /// Join as a static member, which keeps its partitions during a restart
     #[arg(long, value_name = "NAME")]
     group_instance_id: Option<String>,
-    /// Only `classic`: members of both protocols may share a group
+    /// Only `classic` is supported; it can join a group that uses the consumer protocol
     #[arg(long, value_name = "PROTOCOL", default_value = "classic")]
     group_protocol: String,
-    /// Taken and ignored: for the consumer protocol
+    /// Ignored: it applies only to the consumer protocol
     #[arg(long, hide = true, value_name = "ASSIGNOR")]
     group_remote_assignor: Option<String>,
-    /// Number of records; -1 for no end
+    /// Number of records; -1 for no limit
     #[arg(long, value_name = "COUNT", default_value_t = -1, allow_negative_numbers = true)]
     max_messages: i64,
-    /// After how many milliseconds of silence the group goes on without this member
+    /// Session timeout in milliseconds
     #[arg(long, value_name = "MS")]
     session_timeout: Option<u32>,
-    /// Commit from time to time instead of after each poll
+    /// Commit offsets periodically instead of after each poll
     #[arg(long)]
     enable_autocommit: bool,
-    /// Where to begin without committed offset: earliest, latest or none
+    /// Start position without a committed offset: earliest, latest or none
     #[arg(long, value_name = "WHERE", default_value = "earliest")]
     reset_policy: String,
-    /// How the group shares partitions out: range, roundrobin, sticky, cooperative-sticky, or Kafka's class
+    /// Partition assignor: range, roundrobin, sticky, cooperative-sticky, or the name of Kafka's class
     #[arg(long, value_name = "STRATEGY", default_value = "range")]
     assignment_strategy: String,
 }
@@ -74,7 +74,7 @@ impl KafkaVerifiableConsumer {
             return Err(Failure::new(
                 Exit::Usage,
                 what,
-                "this consumer speaks `classic`, which the group takes, too",
+                "this consumer supports only `classic`, which can join groups of either protocol",
             ));
         }
         let mut own = vec![
@@ -98,7 +98,7 @@ impl KafkaVerifiableConsumer {
         watch(&runtime, &client);
         runtime.block_on(async {
             let mut signals = Signals::new()
-                .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+                .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
             event("startup_complete", json!({}));
             client.command(ConsumerCommand::Subscribe([self.topic.as_str().into()].into())).await;
             let done = tokio::select! {
@@ -188,7 +188,7 @@ async fn next(client: &mut Client<Consumer>) -> Result<ConsumerOutcome, Failure>
     match client.outcome().await {
         Some(ConsumerOutcome::Error(error)) => Err(Failure::new(Exit::Failure, "cannot consume", error)),
         Some(outcome) => Ok(outcome),
-        None => Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended")),
+        None => Err(Failure::new(Exit::Failure, "cannot consume", "the consumer stopped unexpectedly")),
     }
 }
 

@@ -27,25 +27,25 @@ const UNDER_WAY_MAX: usize = 10_000;
 pub struct KafkaVerifiableProducer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to write to
+    /// Topic to produce to
     #[arg(long)]
     topic: String,
-    /// Number of records; -1 for no end
+    /// Number of records; -1 for no limit
     #[arg(long, value_name = "COUNT", default_value_t = -1, allow_negative_numbers = true)]
     max_messages: i64,
-    /// Records per second at most; -1 for as many as possible
+    /// Maximum records per second; -1 for no limit
     #[arg(long, default_value_t = -1, allow_negative_numbers = true)]
     throughput: i64,
-    /// How many replicas must hold a record: 0, 1, or -1 for all in sync
+    /// Required acknowledgements: 0, 1, or -1 for all in-sync replicas
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_parser = clap::value_parser!(i16).range(-1..=1))]
     acks: i16,
     /// The first record's timestamp, in milliseconds since the epoch; -1 for now
     #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true)]
     message_create_time: i64,
-    /// Each value begins with this number and a dot
+    /// Prefix each value with this number and a dot
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     value_prefix: Option<i64>,
-    /// Keys are numbers below this, one after the other
+    /// Use the keys from 0 to this number minus 1, in rotation
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     repeating_keys: Option<u64>,
 }
@@ -82,7 +82,7 @@ impl KafkaVerifiableProducer {
         watch(&runtime, &client);
         runtime.block_on(async {
             let mut signals = Signals::new()
-                .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+                .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
             event("startup_complete", json!({}));
             let started = Instant::now();
             let mut sent = Sent::default();
@@ -173,9 +173,11 @@ impl KafkaVerifiableProducer {
             }
             ProducerOutcome::Failed { record, reason, .. } => {
                 sent.under_way -= 1;
+                // The kind of error only: the message has its details.
+                let exception = format!("{reason:?}");
                 let failed = json!({
                     "key": self.key(*record), "value": self.value(*record), "topic": self.topic,
-                    "exception": format!("{reason:?}"), "message": reason.to_string(),
+                    "exception": exception.split('(').next(), "message": reason.to_string(),
                 });
                 event("producer_send_error", failed);
             }

@@ -24,19 +24,19 @@ use crate::waiting::watch;
 pub struct KafkaVerifiableShareConsumer {
     #[command(flatten)]
     server: KafkaServer,
-    /// Topic to read
+    /// Topic to consume
     #[arg(long)]
     topic: String,
-    /// Name of the share group
+    /// Share group id
     #[arg(long, value_name = "GROUP")]
     group_id: String,
-    /// End when so many records are accepted; -1 for no end
+    /// Exit after this many accepted records; -1 for no limit
     #[arg(long, value_name = "COUNT", default_value_t = -1, allow_negative_numbers = true)]
     max_messages: i64,
-    /// auto, sync or async: records are accepted with the next poll in any case
+    /// auto, sync or async; in every mode, records are accepted with the next poll
     #[arg(long, value_name = "MODE", default_value = "auto", value_parser = ["auto", "sync", "async"])]
     acknowledgement_mode: String,
-    /// Where a group begins that has read nothing: earliest or latest
+    /// Start position of a new share group: earliest or latest
     #[arg(long, value_name = "WHERE")]
     offset_reset_strategy: Option<String>,
 }
@@ -58,14 +58,14 @@ impl KafkaVerifiableShareConsumer {
             let group =
                 ConfigResource { kind: ConfigResourceType::Group, name: self.group_id.as_str().into() };
             let change = ConfigChange::Set("share.auto.offset.reset".into(), strategy.into());
-            all_or_failure("cannot say where the group begins", admin.alter_configs(group, vec![change])?)?;
+            all_or_failure("cannot set share.auto.offset.reset", admin.alter_configs(group, vec![change])?)?;
             event("offset_reset_strategy_set", json!({ "offsetResetStrategy": strategy }));
         }
         let mut client = spawn(&admin.runtime, ShareConsumer::new(config, entropy()));
         watch(&admin.runtime, &client);
         admin.runtime.block_on(async {
             let mut signals = Signals::new()
-                .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+                .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
             client.command(ShareCommand::Subscribe([self.topic.as_str().into()].into())).await;
             let done = tokio::select! {
                 done = self.read(&mut client, is_verbose) => done,

@@ -31,20 +31,20 @@ pub(super) fn verify(patience: Duration) -> Measured {
 /// What is appended, and where.
 #[derive(Clone, Debug, Args)]
 pub(super) struct Appends {
-    /// Where the file is made, and removed at the end
+    /// Directory for the temporary test file
     #[arg(long, default_value = ".")]
     directory: PathBuf,
     /// Number of appends
     #[arg(short = 'n', long, default_value_t = 2_000)]
     records: u32,
-    /// Bytes of each
+    /// Bytes per append
     #[arg(short, long, default_value_t = 1_024)]
     size: usize,
     /// Appends per second
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
-    /// Fills the whole file with zeros first: the syncs that are measured need not make it longer
-    #[arg(long)]
+    /// Preallocate the file with zeros, so that the measured syncs do not extend it
+    #[arg(long, visible_alias = "preallocate")]
     ahead: bool,
 }
 
@@ -56,7 +56,7 @@ impl Appends {
         let removed = fs::remove_file(&path);
         measured.and_then(|measured| removed.map(|()| measured)).map_err(|error| {
             Failure::new(Exit::Failure, format!("cannot write to {}", self.directory.display()), error)
-                .next("name a directory of the disk to be measured with --directory")
+                .next("use --directory to choose a writable directory on the disk to measure")
         })
     }
 

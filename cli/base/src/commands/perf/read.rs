@@ -64,13 +64,20 @@ async fn count_records(
                     return Err(Failure::new(Exit::Failure, "cannot consume", error));
                 }
                 Some(_) => {}
-                None => return Err(Failure::new(Exit::Failure, "cannot consume", "the consumer has ended")),
+                None => {
+                    return Err(Failure::new(
+                        Exit::Failure,
+                        "cannot consume",
+                        "the consumer stopped unexpectedly",
+                    ));
+                }
             }
         }
         if last.elapsed() > silence {
-            let what = format!("only {} of {wanted} records came", measured.records);
-            let why = format!("nothing came for {} s", silence.as_secs());
-            return Err(Failure::new(Exit::Failure, what, why).next("write some with `klamm perf produce`"));
+            let what = format!("only {} of {wanted} records arrived", measured.records);
+            let why = format!("no record arrived for {} s", silence.as_secs());
+            return Err(Failure::new(Exit::Failure, what, why)
+                .next("produce records first with `klamm perf produce`"));
         }
     }
     measured.elapsed = last - started;

@@ -145,7 +145,9 @@ impl Bitnami {
                 .get(ALLOW_PLAINTEXT)
                 .is_some_and(|text| !["yes", "true", "1"].contains(&&*text.to_lowercase()))
         {
-            return Err(refused(format!("{ALLOW_PLAINTEXT} forbids PLAINTEXT listeners, and there is one")));
+            return Err(refused(format!(
+                "{ALLOW_PLAINTEXT} forbids PLAINTEXT listeners, but one is configured"
+            )));
         }
         let mut entries = Vec::new();
         let has_tls = config.secured_listeners.values().any(|protocol| protocol.uses_tls());

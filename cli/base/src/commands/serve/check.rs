@@ -85,7 +85,7 @@ pub(super) fn check(sources: &Sources, context: &Context) -> Outcome {
         return Err(wrong(properties.name(), &errors));
     }
     if !context.is_json() {
-        print_line("A node starts with this configuration.");
+        print_line("The configuration is valid.");
     }
     Ok(())
 }
@@ -102,13 +102,13 @@ fn rows(properties: &Properties, settings: &Settings, errors: &[ConfigError]) ->
         let (fate, note) = if let Some(again) = again {
             let place =
                 if again.line == 0 { "the environment".to_owned() } else { format!("line {}", again.line) };
-            (Fate::Ignored, format!("{place} says it again, and counts"))
+            (Fate::Ignored, format!("overridden by {place}"))
         } else if let Some(reason) = about(errors, key) {
             (Fate::Refused, reason)
         } else if let Some((_, reason)) = ignored {
             (Fate::Ignored, (*reason).to_owned())
         } else if settings.unknown.iter().any(|name| &**name == key) {
-            (Fate::Unknown, "it changes nothing, as in Kafka".to_owned())
+            (Fate::Unknown, "it is ignored, as in Kafka".to_owned())
         } else {
             (Fate::Counts, about(&settings.warnings, key).unwrap_or_else(|| settings.comes_to(key)))
         };

@@ -78,7 +78,7 @@ pub(super) fn read_secret(variable: &str, file: &Path) -> Result<String, Failure
     match text::read_to_string(file) {
         Ok(text) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),
         Err(error) => {
-            Err(Failure::new(Exit::Usage, format!("cannot read the file that {variable} names"), error))
+            Err(Failure::new(Exit::Usage, format!("cannot read the file named by {variable}"), error))
         }
     }
 }
@@ -94,7 +94,7 @@ pub(super) fn unescape(variable: &str, value: &str) -> Result<String, Failure> {
     let Ok(mut entries) = parse(&text) else {
         let why = "`\\u` is not followed by four hexadecimal digits";
         return Err(Failure::new(Exit::Usage, format!("cannot use {variable}"), why)
-            .next("a backslash itself is written `\\\\`"));
+            .next("write a literal backslash as `\\\\`"));
     };
     let value = entries.pop().map(|entry| entry.value).unwrap_or_default();
     Ok(value.trim_matches(|character| character <= ' ').to_owned())

@@ -27,7 +27,7 @@ struct Arguments {
     no_initial_controllers: bool,
     #[arg(short = 'S', long)]
     add_scram: Vec<String>,
-    /// Formatted directories are always left alone.
+    /// Formatted directories are never changed.
     #[arg(short = 'g', long = "ignore-formatted")]
     _ignore_formatted: bool,
 }
@@ -50,8 +50,8 @@ impl FirstStart {
         })?;
         let listed: Option<Vec<InitialVoter>> =
             arguments.initial_controllers.iter().map(|text| parse_voter(text)).collect();
-        let listed =
-            listed.ok_or_else(|| refused("an initial controller must read id@host:port:directory-id"))?;
+        let listed = listed
+            .ok_or_else(|| refused("an initial controller must have the form id@host:port:directory-id"))?;
         let voters = match () {
             // One variable is often shared by all nodes of a compose file.
             () if !config.roles.controller => None,
@@ -64,12 +64,13 @@ impl FirstStart {
             () => return Err(refused("the initial controllers do not include this node")),
         };
         if voters.is_some() && !config.quorum_voters.is_empty() {
-            return Err(refused("it chooses the voters, and so does controller.quorum.voters")
+            return Err(refused("it conflicts with controller.quorum.voters, which also sets the voters")
                 .next("use controller.quorum.bootstrap.servers instead"));
         }
         let users: Result<_, _> = arguments.add_scram.iter().map(|text| NewUser::parse(text)).collect();
-        let users = users
-            .map_err(|_| refused("--add-scram must read SCRAM-SHA-256=[name=NAME,password=PASSWORD]"))?;
+        let users = users.map_err(|_| {
+            refused("--add-scram must have the form SCRAM-SHA-256=[name=NAME,password=PASSWORD]")
+        })?;
         Ok(Self { voters, users })
     }
 

@@ -24,7 +24,7 @@ pub fn name_listeners(settings: &mut Settings) {
     if is_known {
         settings.advertise_as(&name);
     } else {
-        tracing::warn!(%name, "this machine's name has no address: clients elsewhere need `advertised.listeners`");
+        tracing::warn!(%name, "the host name of this machine does not resolve; set `advertised.listeners` for remote clients");
     }
 }
 
@@ -44,7 +44,8 @@ pub(super) fn begin_quorum(settings: &Settings, log_dirs: &[PathBuf]) -> Result<
     let cluster_id = config.cluster_id.clone().unwrap_or_else(|| formatting::draw_uuid().into());
     formatting::prepare(config, log_dirs, &cluster_id, &InitialVoters::Alone, None)?;
     say(&format!(
-        "a new cluster {cluster_id} begins: this controller asks nobody but itself, and votes alone"
+        "creating the new cluster {cluster_id} with this controller as the only voter, because it \
+             is its own only bootstrap server"
     ));
     Ok(())
 }

@@ -67,7 +67,7 @@ pub(super) fn refuse_places(node: &Config) -> Result<(), Failure> {
     match PLACES.into_iter().find(|key| node.given.contains_key(*key)) {
         None => Ok(()),
         Some(key) => {
-            let why = format!("--nodes decides about {key}");
+            let why = format!("{key} cannot be set together with --nodes");
             Err(Failure::new(Exit::Usage, "cannot start", why).next("remove the key from the file"))
         }
     }
@@ -76,12 +76,12 @@ pub(super) fn refuse_places(node: &Config) -> Result<(), Failure> {
 /// Runs a cluster until it is told to stop.
 pub(super) async fn serve(config: ClusterConfig, context: &Context) -> Outcome {
     let mut signals = signals::Signals::new()
-        .map_err(|error| Failure::new(Exit::Failure, "cannot wait for signals", error))?;
+        .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
     let started = Cluster::start_with(TokioPlatform::current(), &config, pages(&config.node)).await;
     let cluster = started.map_err(|error| told(&error))?;
     let control = Control::listen(&config.directory, cluster.clone());
     if let Err(error) = &control {
-        tracing::warn!(%error, "`klamm cluster kill` and its siblings cannot reach this cluster");
+        tracing::warn!(%error, "`klamm cluster kill` and related commands cannot reach this cluster");
     }
     tokio::select! {
         ready = cluster.ready() => if let Err((id, why)) = ready {
@@ -98,16 +98,16 @@ pub(super) async fn serve(config: ClusterConfig, context: &Context) -> Outcome {
 
 async fn stop(cluster: Cluster, signals: &mut signals::Signals) -> Outcome {
     supervisor::notify("STOPPING=1");
-    say("stopping every node in order; press Ctrl-C again to stop at once");
+    say("shutting down all nodes; press Ctrl-C again to stop immediately");
     tokio::select! {
         stopped = cluster.shutdown() => stopped.map_err(|failed| {
             let why: Vec<String> = failed.iter().map(|(id, why)| format!("node {id}: {why}")).collect();
-            Failure::new(Exit::Failure, "not every node has stopped in order", why.join("; "))
+            Failure::new(Exit::Failure, "some nodes did not shut down cleanly", why.join("; "))
                 .next("the next start recovers the logs")
         }),
         () = signals.next_urgent() => {
-            let why = "the stop was cut short";
-            Err(Failure::new(Exit::Interrupted, "stopped at once", why).next("the next start recovers the logs"))
+            let why = "the shutdown was interrupted";
+            Err(Failure::new(Exit::Interrupted, "stopped immediately", why).next("the next start recovers the logs"))
         }
     }
 }

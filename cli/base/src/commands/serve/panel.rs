@@ -110,7 +110,7 @@ impl Panel {
         let file = if self.is_secured { " --command-config client.properties" } else { "" };
         print_commands(&format!("{}{file}", server_option(&address)), &[]);
         print_line("");
-        print_line("Ctrl-C stops it.");
+        print_line("Press Ctrl-C to stop.");
     }
 }
 
@@ -123,11 +123,11 @@ pub(super) fn controller(address: SocketAddr, web: Web, http: Option<&Http>, con
     if logging::is_json() {
         return say_ready(&address.to_string());
     }
-    print_head("is ready: a controller without clients", context);
+    print_head("is ready: a controller only, with no client listener", context);
     print_line(&format!("  address  {}", bold(&address.to_string(), context)));
     print_http(web, http);
     print_line("");
-    print_line("Ctrl-C stops it.");
+    print_line("Press Ctrl-C to stop.");
 }
 
 /// What a cluster in one process says.
@@ -170,7 +170,7 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
     let last = cluster.members.len();
     print_commands(&server, &[format!("cluster status{server}"), format!("cluster kill {last}{data}")]);
     print_line("");
-    print_line("Ctrl-C stops all of them.");
+    print_line("Press Ctrl-C to stop all nodes.");
 }
 
 /// Where health and metrics are served, or why they are not.

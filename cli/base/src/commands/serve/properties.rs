@@ -63,16 +63,16 @@ pub(super) fn unreadable_keytabs(sasl: &SaslConfig) -> Vec<ConfigError> {
 pub(super) fn log(settings: &Settings, sources: &Sources) {
     for (key, reason) in &settings.without_effect {
         match is_security_key(key) {
-            true => tracing::warn!(%key, %reason, "this key changes nothing here"),
-            false => tracing::info!(%key, %reason, "this key changes nothing here"),
+            true => tracing::warn!(%key, %reason, "this setting has no effect in Klamm"),
+            false => tracing::info!(%key, %reason, "this setting has no effect in Klamm"),
         }
     }
     for key in &settings.unknown {
         let key = secrets::shown_key(key, sources.properties.get(key).unwrap_or_default(), false);
-        tracing::warn!(%key, "this key is not known and changes nothing");
+        tracing::warn!(%key, "unknown setting; it is ignored");
     }
     for ConfigError { key, reason, .. } in &settings.warnings {
-        tracing::warn!(%key, %reason, "this key does not mean what it says");
+        tracing::warn!(%key, %reason, "this setting is not applied as written");
     }
     for note in &sources.notes {
         match note.is_warning {
@@ -95,5 +95,5 @@ pub fn pairs(file: &Path) -> Result<Vec<(String, String)>, Failure> {
 /// All that is wrong, in one sentence.
 pub fn wrong(file: &str, errors: &[ConfigError]) -> Failure {
     let list: Vec<String> = errors.iter().map(|error| format!("{}: {}", error.key, error.reason)).collect();
-    Failure::new(Exit::Usage, format!("cannot use {file}"), list.join(", ")).next("correct these keys")
+    Failure::new(Exit::Usage, format!("cannot use {file}"), list.join(", ")).next("correct these settings")
 }

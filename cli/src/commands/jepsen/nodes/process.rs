@@ -29,13 +29,13 @@ pub(super) fn broker(text: &str) -> Result<Broker, String> {
 /// What a node's process is started with.
 #[derive(Debug, Args)]
 pub(in crate::commands::jepsen) struct NodeProcess {
-    /// The process that it ends with
+    /// Exit when this process exits
     #[arg(long)]
     parent: u32,
-    /// A server.properties
+    /// A server.properties file
     #[arg(required_unless_present = "command")]
     file: Option<PathBuf>,
-    /// Becomes this command, and not a node of klamm
+    /// Execute this command instead of a klamm node
     #[arg(last = true)]
     command: Vec<OsString>,
 }
