@@ -40,31 +40,31 @@ impl core::fmt::Debug for Format {
 pub const FORMATS: &[Format] = &[
     Format {
         name: "trace",
-        meaning: "everything that happens, one JSON object a line; docs/trace.schema.json",
+        meaning: "all events, one JSON object per line; see docs/trace.schema.json",
         goes_on: false,
         write: lines::write,
     },
     Format {
         name: "jepsen",
-        meaning: "what clients asked and were told, for klamm jepsen check and Jepsen's checker for Kafka; EDN if the file ends with .edn, else JSON",
+        meaning: "the client history, for klamm jepsen check and Jepsen's Kafka checker; EDN if the file name ends with .edn, otherwise JSON",
         goes_on: true,
         write: jepsen::write,
     },
     Format {
         name: "shiviz",
-        meaning: "messages and changes of state with vector clocks, for ShiViz",
+        meaning: "messages and state changes with vector clocks, for ShiViz",
         goes_on: false,
         write: shiviz::write,
     },
     Format {
         name: "perfetto",
-        meaning: "a time line in Chrome's trace event format, for ui.perfetto.dev and its trace processor",
+        meaning: "a timeline in Chrome's trace event format, for ui.perfetto.dev and its trace processor",
         goes_on: false,
         write: perfetto::write,
     },
     Format {
         name: "tla",
-        meaning: "steps named like the actions of TLA+ specifications of Kafka, one JSON object a line",
+        meaning: "steps named after the actions of TLA+ specifications of Kafka, one JSON object per line",
         goes_on: false,
         write: actions::write,
     },
