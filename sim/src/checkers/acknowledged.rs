@@ -13,7 +13,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                     "the partition is missing, with {} acknowledged records",
                     facts.acknowledged.len()
                 );
-                found.push(Violation::new(Check::Ack, audit.time, facts.name.to_string(), sentence));
+                found.extend(ledger.unless_waived(
+                    Violation::new(Check::Ack, audit.time, facts.name.to_string(), sentence),
+                    &ledger.subject(partition),
+                ));
             }
             continue;
         };
@@ -28,7 +31,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                         "record {} was acknowledged at this offset, but the log holds record {there}",
                         promise.id
                     );
-                    found.push(Violation::new(Check::Off, audit.time, object, sentence));
+                    found.extend(ledger.unless_waived(
+                        Violation::new(Check::Off, audit.time, object, sentence),
+                        &ledger.subject(partition),
+                    ));
                 }
                 // What may be gone there is looked at with everything else that has its key.
                 None if facts.is_compacted => {}
@@ -44,7 +50,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                 "record {id} was acknowledged and is lost; the partition lost {lost} in total, and its log holds offsets [{}, {})",
                 log.start, log.end
             );
-            found.push(Violation::new(Check::Ack, audit.time, object, sentence));
+            found.extend(ledger.unless_waived(
+                Violation::new(Check::Ack, audit.time, object, sentence),
+                &ledger.subject(partition),
+            ));
         }
     }
     check_without_offset(ledger, audit, found);
@@ -54,7 +63,7 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
 fn check_without_offset(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
     for (producer, facts) in ledger.producers.iter().enumerate() {
         for (number, sent) in facts.sent.iter().enumerate() {
-            if sent.fate != Fate::AcknowledgedSomewhere || ledger.damaged {
+            if sent.fate != Fate::AcknowledgedSomewhere {
                 continue;
             }
             let id = super::record_id(producer, number);
@@ -66,8 +75,10 @@ fn check_without_offset(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violatio
             {
                 let object = format!("{id} in {}", ledger.partitions[sent.partition].name);
                 let sentence = "was acknowledged as a duplicate, but is not in the log";
-                found.push(Violation::new(Check::Ack, audit.time, object, sentence));
-                return;
+                let violation = Violation::new(Check::Ack, audit.time, object, sentence);
+                if let Some(violation) = ledger.unless_waived(violation, &ledger.subject(sent.partition)) {
+                    return found.push(violation);
+                }
             }
         }
     }

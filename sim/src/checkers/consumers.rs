@@ -8,10 +8,11 @@
 use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
-use super::Check;
-use super::groups::Membership;
+use super::groups::{Membership, stale_commit};
+use super::{Check, Violation};
 use crate::clock::Time;
 use crate::ledger::{Ledger, PartitionId};
+use crate::waivers::{DEPOSED_LEADER, LOST_GROUP_STATE, RECREATED_GROUP, Scope, Subject};
 
 /// What is known of a group, from the answers that members got.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,6 +54,40 @@ impl ConsumerFacts {
         let newest = self.told.values().map(|(told, at)| (told.generation, *at));
         self.newest = newest.max().unwrap_or_default();
     }
+
+    /// Records a heartbeat response. An outdated one does not replace what other members know.
+    fn record(&mut self, now: Time, member: &Membership, given: &Given<'_>) {
+        let (epoch, identity) = (member.generation, member.identity());
+        let is_of_earlier = given.sent < self.begun;
+        if epoch > self.newest.0 && !is_of_earlier {
+            self.newest = (epoch, now);
+        }
+        self.holders.retain(|partition, holder| {
+            if holder.identity != *identity {
+                return true;
+            }
+            holder.gives_up = given.giving_up.contains(partition);
+            if holder.gives_up {
+                holder.certain_until = given.certain_until;
+            }
+            holder.gives_up || given.partitions.contains(partition)
+        });
+        for partition in given.partitions {
+            if !given.is_of_lost && !is_of_earlier {
+                self.owners.insert((epoch, *partition), identity.clone());
+                if self.told.get(partition).is_none_or(|(told, _)| told.generation <= epoch) {
+                    self.told.insert(*partition, (member.clone(), now));
+                }
+            }
+            let is_held = self.holders.get(partition).is_some_and(|holder| holder.identity != *identity);
+            if (given.is_outdated || given.is_of_lost) && is_held {
+                continue;
+            }
+            let certain_until = given.certain_until;
+            let holder = Holder { identity: identity.clone(), told_at: now, certain_until, gives_up: false };
+            self.holders.insert(*partition, holder);
+        }
+    }
 }
 
 /// What was known when a commit was sent.
@@ -90,75 +125,61 @@ pub(crate) struct Given<'a> {
     /// Who says so has a successor and has not heard of it, or has yet to read the group. Another coordinator may have gone on to later
     /// epochs, and given the partitions to others.
     pub(crate) is_outdated: bool,
-    /// The member was told what it has before that was legally lost, and its epoch has come again since (73627).
+    /// The member was told what it has before that was legally lost, and its epoch has come again since.
     pub(crate) is_of_lost: bool,
 }
 
 /// A member's heartbeat was answered.
 pub(crate) fn given(ledger: &mut Ledger, now: Time, member: &Membership, given: &Given<'_>) {
-    let epoch = member.generation;
-    // Without a commit nothing keeps a group that has become empty, and the next one begins to count anew.
+    let (epoch, identity) = (member.generation, member.identity());
     let keeps = ledger.keeps_group(&member.group);
     let facts = ledger.consumers.entry(member.group.clone()).or_default();
-    let identity = member.identity();
-    let is_owned = |partition: &PartitionId| {
-        facts.owners.get(&(epoch, *partition)).is_some_and(|owner| owner != identity)
-    };
+    let other_owner =
+        |partition: &PartitionId| facts.owners.get(&(epoch, *partition)).filter(|owner| *owner != identity);
     let goes_back = given.joined && given.sent > facts.newest.1 && epoch < facts.newest.0;
-    if !keeps && (goes_back || given.partitions.iter().any(is_owned)) {
-        *facts = ConsumerFacts { begun: given.sent, ..ConsumerFacts::default() };
-    }
-    let is_of_earlier = given.sent < facts.begun;
+    // Without a commit nothing keeps a group that has become empty, and the next one begins to count anew.
+    let is_recreated =
+        !keeps && (goes_back || given.partitions.iter().any(|partition| other_owner(partition).is_some()));
+    let subject = || Subject::of(Scope::group(&member.group)).granted_if(is_recreated, &RECREATED_GROUP);
     let mut found = Vec::new();
-    if goes_back && keeps && !given.is_outdated {
-        let newest = facts.newest.0;
-        found.push((None, format!("{identity} joined in epoch {epoch}, long after epoch {newest}")));
+    if goes_back {
+        let sentence = format!("{identity} joined in epoch {epoch}, long after epoch {}", facts.newest.0);
+        found.push((None, sentence, subject().granted_if(given.is_outdated, &DEPOSED_LEADER)));
     }
-    if epoch > facts.newest.0 && !is_of_earlier {
-        facts.newest = (epoch, now);
-    }
-    facts.holders.retain(|partition, holder| {
-        if holder.identity != *identity {
-            return true;
-        }
-        holder.gives_up = given.giving_up.contains(partition);
-        if holder.gives_up {
-            holder.certain_until = given.certain_until;
-        }
-        holder.gives_up || given.partitions.contains(partition)
-    });
     for partition in given.partitions {
-        if !given.is_of_lost && !is_of_earlier {
-            let before = facts.owners.insert((epoch, *partition), identity.clone());
-            if let Some(other) = before.filter(|other| other != identity) {
-                let sentence = format!("assigned to both {other} and {identity} in epoch {epoch}");
-                found.push((Some(*partition), sentence));
-            }
-            let is_newer = facts.told.get(partition).is_none_or(|(told, _)| told.generation <= epoch);
-            if is_newer {
-                facts.told.insert(*partition, (member.clone(), now));
-            }
+        let subject = || subject().granted_if(given.is_of_lost, &LOST_GROUP_STATE);
+        if let Some(other) = other_owner(partition) {
+            let sentence = format!("assigned to both {other} and {identity} in epoch {epoch}");
+            found.push((
+                Some(*partition),
+                sentence,
+                subject().granted_if(given.sent < facts.begun, &RECREATED_GROUP),
+            ));
         }
-        let is_other = |holder: &Holder| holder.identity != *identity;
-        if (given.is_outdated || given.is_of_lost) && facts.holders.get(partition).is_some_and(is_other) {
-            continue;
-        }
-        let certain_until = given.certain_until;
-        let holder = Holder { identity: identity.clone(), told_at: now, certain_until, gives_up: false };
-        let before = facts.holders.insert(*partition, holder);
-        if let Some(other) = before.filter(is_other)
+        if let Some(other) = facts.holders.get(partition).filter(|holder| holder.identity != *identity)
             && other.certain_until.is_some_and(|until| now < until)
             && given.sent > other.told_at
         {
-            let other = other.identity;
-            let sentence = format!("assigned to {identity} in epoch {epoch} before {other} revoked it");
-            found.push((Some(*partition), sentence));
+            let sentence =
+                format!("assigned to {identity} in epoch {epoch} before {} revoked it", other.identity);
+            found.push((
+                Some(*partition),
+                sentence,
+                subject().granted_if(given.is_outdated, &DEPOSED_LEADER),
+            ));
         }
     }
-    for (partition, sentence) in found {
+    if is_recreated {
+        *facts = ConsumerFacts { begun: given.sent, ..ConsumerFacts::default() };
+    }
+    facts.record(now, member, given);
+    for (partition, sentence, subject) in found {
         let name =
             partition.map_or(String::new(), |partition| format!(", {}", ledger.partitions[partition].name));
-        ledger.violate(Check::Grp, now, format!("group {}{name}", member.group), sentence);
+        ledger.raise(
+            Violation::new(Check::Grp, now, format!("group {}{name}", member.group), sentence),
+            &subject,
+        );
     }
 }
 
@@ -212,14 +233,16 @@ pub(crate) fn committed(
     if !has_lost && !is_replaced {
         return true;
     }
-    // Before anything is committed, that may have been an earlier group of the name.
-    if *at < known.at && !known.is_before_loss(&member.group, ledger) && ledger.keeps_group(&member.group) {
+    if *at < known.at {
         let object = format!("group {}, {}", member.group, ledger.partitions[partition].name);
         let sentence = format!(
             "an offset commit from {} in epoch {} was accepted, although the partition belonged to {} in epoch {}",
             member.member_id, member.generation, told.member_id, told.generation
         );
-        ledger.violate(Check::Grp, now, object, sentence);
+        ledger.raise(
+            Violation::new(Check::Grp, now, object, sentence),
+            &stale_commit(ledger, &member.group, known.at),
+        );
     }
     false
 }

@@ -27,9 +27,6 @@ pub(crate) struct Copy<'a> {
 /// What is wrong with a copy of a partition that is compacted.
 pub(crate) fn check(ledger: &Ledger, now: Time, copy: &Copy<'_>) -> Option<Violation> {
     let facts = &ledger.partitions[copy.partition];
-    if ledger.damaged {
-        return None;
-    }
     let batches = copy.segments.iter().flat_map(|bytes| {
         let batches = record::decode(Bytes::copy_from_slice(bytes));
         // What cannot be read is found by whoever reads it.
@@ -37,7 +34,8 @@ pub(crate) fn check(ledger: &Ledger, now: Time, copy: &Copy<'_>) -> Option<Viola
     });
     let batches: Vec<ReadBatch> = batches.filter(|batch| batch.end > copy.bounds.0).collect();
     let (offset, sentence) = if facts.is_transactional {
-        unended(&batches).filter(|_| !ledger.has_lost_transactions(None, &[copy.partition]))?
+        let subject = ledger.transaction_subject(None, &[copy.partition]);
+        unended(&batches).filter(|_| ledger.waive(Check::Ret, now, &subject).is_none())?
     } else {
         retention::check_log(ledger, copy.partition, facts, &read(ledger, copy, &batches))?
     };

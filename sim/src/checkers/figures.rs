@@ -12,6 +12,7 @@ use super::{Check, Violation};
 use crate::clients::auditor::Audit;
 use crate::describe::plain;
 use crate::network::NodeId;
+use crate::waivers::Scope;
 use crate::world::World;
 
 /// Partitions that are read of a node at a time, and offsets of groups: few, so that it goes on behind what it has told.
@@ -91,7 +92,9 @@ pub(crate) fn check(world: &World, audit: &Audit) -> Result<(), Violation> {
         if figures.high_watermark < found.end || figures.log_start_offset < found.start.min(held_from) {
             let (start, end) = (figures.log_start_offset, figures.high_watermark);
             let sentence = format!("the metrics report offsets [{start}, {end})");
-            return fail(name, format!("{sentence}, but a consumer read [{}, {})", found.start, found.end));
+            let sentence = format!("{sentence}, but a consumer read [{}, {})", found.start, found.end);
+            let violation = Violation::new(Check::Fig, world.now(), name.to_string(), sentence);
+            world.ledger.unless_waived(violation, &world.ledger.subject(*partition)).map_or(Ok(()), Err)?;
         }
     }
     check_groups(world, audit, &told)
@@ -132,12 +135,13 @@ fn check_groups(
                     };
                     let behind = lag(*committed, figures.ends());
                     let least = found.end - facts.asked.max(found.start);
-                    let is_known = facts.given_up.is_empty() && committed.is_some();
-                    if behind < 0 || is_known && behind < least {
+                    if behind < 0 || committed.is_some() && behind < least {
                         let object = format!("group {}, {topic}-{}", group.place.group, id.partition);
                         let sentence =
                             format!("the metrics report a consumer lag of {behind}, but it is {least}");
-                        return Err(Violation::new(Check::Fig, world.now(), object, sentence));
+                        let violation = Violation::new(Check::Fig, world.now(), object, sentence);
+                        let subject = world.ledger.subject(*partition).and(Scope::group(&group.place.group));
+                        world.ledger.unless_waived(violation, &subject).map_or(Ok(()), Err)?;
                     }
                 }
             }

@@ -3,9 +3,10 @@
 use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
-use super::Check;
+use super::{Check, Violation};
 use crate::clock::Time;
 use crate::ledger::{Ledger, PartitionId};
+use crate::waivers::{LOST_GROUP_STATE, RECREATED_GROUP, Scope, Subject};
 
 /// What is known of a group, from the answers that members got.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub(crate) struct Known {
     newest: i32,
     /// The member id of the same instance.
     id: Option<Str>,
-    moment: u32,
+    at: Time,
 }
 
 /// What is known of a member's group.
@@ -59,7 +60,7 @@ pub(crate) fn known(ledger: &Ledger, member: &Membership) -> Known {
     let facts = ledger.groups.get(&member.group);
     let id = facts.and_then(|facts| facts.ids.get(member.identity()));
     let id = id.filter(|(generation, _)| *generation == member.generation).map(|(_, id)| id.clone());
-    Known { newest: facts.map_or(-1, |facts| facts.newest), id, moment: ledger.moment }
+    Known { newest: facts.map_or(-1, |facts| facts.newest), id, at: ledger.expiry.now }
 }
 
 /// Whether nothing newer than this generation is known.
@@ -78,22 +79,20 @@ pub(crate) fn assigned(
     // Without a commit nothing keeps a group that has become empty, and the next one begins to count anew.
     let keeps = ledger.keeps_group(&member.group);
     let facts = ledger.groups.entry(member.group.clone()).or_default();
-    if sent < facts.begun {
-        return;
-    }
-    let is_owned = |partition: &PartitionId| {
-        facts.owners.get(&(generation, *partition)).is_some_and(|owner| owner != member.identity())
+    let other_owner = |partition: &PartitionId| {
+        let owner = facts.owners.get(&(generation, *partition)).filter(|owner| *owner != member.identity());
+        owner.map(|owner| (*partition, owner.clone()))
     };
-    if !keeps && (generation < facts.newest || partitions.iter().any(is_owned)) {
-        *facts = GroupFacts { begun: sent, ..GroupFacts::default() };
-    }
-    facts.newest = facts.newest.max(member.generation);
-    facts.ids.insert(member.identity().clone(), (generation, member.member_id.clone()));
-    let mut found = Vec::new();
-    for partition in partitions {
-        let before = facts.owners.insert((generation, *partition), member.identity().clone());
-        if let Some(other) = before.filter(|other| other != member.identity()) {
-            found.push((*partition, other));
+    let found: Vec<(PartitionId, Str)> = partitions.iter().filter_map(other_owner).collect();
+    let is_of_earlier = sent < facts.begun;
+    if !is_of_earlier {
+        if !keeps && (generation < facts.newest || !found.is_empty()) {
+            *facts = GroupFacts { begun: sent, ..GroupFacts::default() };
+        }
+        facts.newest = facts.newest.max(member.generation);
+        facts.ids.insert(member.identity().clone(), (generation, member.member_id.clone()));
+        for partition in partitions {
+            facts.owners.insert((generation, *partition), member.identity().clone());
         }
     }
     for (partition, other) in found {
@@ -101,7 +100,9 @@ pub(crate) fn assigned(
         let object = format!("group {}, {name}", member.group);
         let sentence =
             format!("assigned to both {other} and {} in generation {generation}", member.identity());
-        ledger.violate(Check::Grp, now, object, sentence);
+        let subject =
+            Subject::of(Scope::group(&member.group)).granted_if(!keeps || is_of_earlier, &RECREATED_GROUP);
+        ledger.raise(Violation::new(Check::Grp, now, object, sentence), &subject);
     }
 }
 
@@ -113,10 +114,6 @@ pub(crate) fn committed(
     known: &Known,
     partition: PartitionId,
 ) {
-    // Before anything is committed, what is known may be about an earlier group of the name.
-    if ledger.offsets_lost(&member.group) > known.moment || !ledger.keeps_group(&member.group) {
-        return;
-    }
     let generation = member.generation;
     let object = format!("group {}, {}", member.group, ledger.partitions[partition].name);
     if known.newest > generation {
@@ -124,12 +121,27 @@ pub(crate) fn committed(
         let sentence = format!(
             "an offset commit from stale generation {generation} was accepted after generation {newest} had its assignments"
         );
-        ledger.violate(Check::Grp, now, object, sentence);
+        ledger.raise(
+            Violation::new(Check::Grp, now, object, sentence),
+            &stale_commit(ledger, &member.group, known.at),
+        );
     } else if known.id.as_ref().is_some_and(|id| *id != member.member_id) {
         let sentence = format!(
             "an offset commit from {} was accepted after another member id had fenced it",
             member.member_id
         );
-        ledger.violate(Check::Grp, now, object, sentence);
+        ledger.raise(
+            Violation::new(Check::Grp, now, object, sentence),
+            &stale_commit(ledger, &member.group, known.at),
+        );
     }
+}
+
+/// The subject of a violation in which a coordinator accepts a commit that was already stale when it was `sent`.
+pub(super) fn stale_commit(ledger: &Ledger, group: &Str, sent: Time) -> Subject {
+    Subject::of(Scope::group(group))
+        .during(sent..)
+        .waivable_by(&LOST_GROUP_STATE)
+        // Before anything is committed, what is known may be about an earlier group of the name.
+        .granted_if(!ledger.keeps_group(group), &RECREATED_GROUP)
 }

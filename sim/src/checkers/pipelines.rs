@@ -6,11 +6,12 @@
 use klamm_core::sorted::SortedMap;
 use klamm_wire::Str;
 
-use super::Check;
+use super::{Check, Violation};
 use crate::clients::record::RecordId;
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::ledger::{Ledger, PartitionId};
+use crate::waivers::{LOST_GROUP_STATE, Scope, Subject};
 
 /// Records that a group has processed, by place in the input, with how often that shows. Where records were legally lost, others
 /// may have stood before.
@@ -27,16 +28,14 @@ pub(crate) struct Pipeline<'a> {
 }
 
 impl Pipeline<'_> {
-    /// Whether the group's offsets, its transactions or their records were legally lost.
-    fn has_lost_work(&self, ledger: &Ledger) -> bool {
-        ledger.offsets_lost(self.group) > 0 || ledger.has_lost_transactions(None, self.outputs)
+    /// The subject of a violation by the pipeline. It depends on the group's offsets, its transactions and its output.
+    fn subject(&self, ledger: &Ledger) -> Subject {
+        ledger
+            .transaction_subject(None, self.outputs)
+            .and(Scope::group(self.group))
+            .during(..)
+            .waivable_by(&LOST_GROUP_STATE)
     }
-}
-
-/// Whether nothing can be said any more: input that was processed, output, the group's offsets or its transactions were legally
-/// lost.
-fn is_excused(ledger: &Ledger, pipeline: &Pipeline<'_>) -> bool {
-    pipeline.has_lost_work(ledger) || pipeline.inputs.iter().any(|partition| ledger.has_lost(*partition))
 }
 
 /// A committed record says that one of the input was processed.
@@ -60,7 +59,6 @@ pub(crate) fn shown(
     let (first, times) = known[place];
     let promised = ledger.partitions[partition].acknowledged.get(&offset).map(|promise| promise.id);
     let sentence = match promised {
-        _ if is_excused(ledger, pipeline) => return,
         _ if times > 1 => format!("record {first} was processed {times} times (now as {id})"),
         Some(promised) if promised != id => {
             format!("record {id} was processed, but the log holds record {promised}")
@@ -68,24 +66,25 @@ pub(crate) fn shown(
         _ => return,
     };
     let object = format!("group {}, {} offset {offset}", pipeline.group, ledger.partitions[partition].name);
-    ledger.violate(Check::Exo, now, object, sentence);
+    let subject = pipeline.subject(ledger).and(Scope::partition(&ledger.partitions[partition].name));
+    ledger.raise(Violation::new(Check::Exo, now, object, sentence), &subject);
 }
 
-/// The first promised record of the input that was not processed yet, if nothing excuses that. That others were lost does not:
+/// The first promised record of the input that was not processed yet, unless a waiver dismisses that. Lost input does not:
 /// consumers go back to where the log has changed, and pass over nothing (KIP-320).
 pub(crate) fn missing(
     ledger: &Ledger,
     pipeline: &Pipeline<'_>,
     processed: &Processed,
 ) -> Option<(PartitionId, i64)> {
-    if pipeline.has_lost_work(ledger) {
-        return None;
-    }
-    let promised = pipeline.inputs.iter().flat_map(|partition| {
-        let promised = ledger.partitions[*partition].acknowledged.iter();
-        promised.map(|(offset, promise)| ((*partition, *offset), promise.id))
-    });
     let is_missing =
         |place, id| processed.get(&place).is_none_or(|all| all.iter().all(|(shown, _)| *shown != id));
-    promised.filter(|(place, id)| is_missing(*place, *id)).map(|(place, _)| place).next()
+    let first_of = |partition: &PartitionId| {
+        let promised = ledger.partitions[*partition].acknowledged.iter();
+        let mut promised = promised.map(|(offset, promise)| ((*partition, *offset), promise.id));
+        promised.find(|(place, id)| is_missing(*place, *id)).map(|(place, _)| place)
+    };
+    let stands = |subject: Subject| ledger.waive(Check::Live, ledger.expiry.now, &subject).is_none();
+    let mut missing = pipeline.inputs.iter().filter_map(first_of);
+    missing.find(|(partition, _)| stands(pipeline.subject(ledger)) && stands(ledger.subject(*partition)))
 }

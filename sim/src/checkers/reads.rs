@@ -19,7 +19,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                 ),
             };
             let object = format!("{} offset {offset}", facts.name);
-            found.push(Violation::new(Check::Vis, audit.time, object, sentence));
+            found.extend(ledger.unless_waived(
+                Violation::new(Check::Vis, audit.time, object, sentence),
+                &ledger.subject(partition),
+            ));
             break;
         }
     }

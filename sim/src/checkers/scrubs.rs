@@ -23,14 +23,14 @@ pub(crate) fn observe(world: &mut World, node: NodeId, event: &Event) {
             return;
         }
         Event::CorruptSegment { partition, offset, .. } => {
-            // An injected bug may corrupt a log by itself, and a damaged leader may hand corruption on.
-            if damage(world, node) > 0 || world.ledger.damaged || world.machines[node].config.flaw.is_some() {
+            // An injected bug may corrupt a log by itself.
+            if damage(world, node) > 0 || world.machines[node].config.flaw.is_some() {
                 return;
             }
-            (
-                partition,
-                format!("n{node} reports corruption at offset {offset}, but its disk was never damaged"),
-            )
+            // A leader with a damaged log may hand corruption on.
+            let sentence =
+                format!("n{node} reports corruption at offset {offset}, but its disk was never damaged");
+            return world.ledger.raise_in(Check::Fig, world.now(), partition, sentence);
         }
         Event::LogScrubbed { partition, log_start_offset, end } => {
             let Some(offset) = overlooked(world, node, partition, *log_start_offset..*end) else { return };

@@ -4,14 +4,15 @@
 
 use klamm_core::edge::{ConnId, Reply, Request};
 use klamm_core::sorted::SortedMap;
-use klamm_core::types::{LeaderEpoch, TopicIdPartition};
+use klamm_core::types::{LeaderEpoch, SHARE_TOPIC, TopicIdPartition};
 use klamm_wire::Str;
 use klamm_wire::messages::{Request as Body, Response};
 
-use super::Check;
+use super::{Check, Violation};
 use crate::clock::Time;
 use crate::describe::plain;
 use crate::ledger::Ledger;
+use crate::waivers::{LOST_SHARE_STATE, Scope, Subject};
 
 /// A group, a partition, and the epoch of their state.
 type Key = (Str, TopicIdPartition, i32);
@@ -77,13 +78,13 @@ pub(crate) fn answered(ledger: &mut Ledger, now: Time, connection: ConnId, reply
             continue;
         };
         let Access { group, partition, leader_epoch, written } = access;
-        if let Some((_, newest)) = written.filter(|(_, newest)| leader_epoch < *newest)
-            && !ledger.has_lost_share_states()
-        {
+        if let Some((_, newest)) = written.filter(|(_, newest)| leader_epoch < *newest) {
             let sentence = format!(
                 "the share coordinator accepted a write from stale leader epoch {leader_epoch} after epoch {newest} had started"
             );
-            ledger.violate(Check::Shr, now, format!("group {group}, {}", plain(&partition)), sentence);
+            let object = format!("group {group}, {}", plain(&partition));
+            let subject = Subject::of(Scope::topic(SHARE_TOPIC)).waivable_by(&LOST_SHARE_STATE);
+            ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
         }
         let newest =
             ledger.share_accesses.newest.entry((group, partition, state_epoch)).or_insert(leader_epoch);

@@ -2,13 +2,15 @@
 //! none is passed over.
 
 use klamm_core::sorted::SortedMap;
+use klamm_core::types::SHARE_TOPIC;
 use klamm_wire::Str;
 
-use super::Check;
 use super::retention::Successors;
+use super::{Check, Violation};
 use crate::clock::Time;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
+use crate::waivers::{DEPOSED_LEADER, LOST_DELIVERIES, LOST_SHARE_STATE, Scope, Subject};
 
 /// A member's connection to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,9 +61,9 @@ fn object(ledger: &Ledger, group: &Str, partition: PartitionId, offset: i64) -> 
     format!("group {group}, {} offset {offset}", ledger.partitions[partition].name)
 }
 
-/// Whether what a leader says of share groups binds it.
-fn stands(ledger: &Ledger, partition: PartitionId, stamp: &Stamp) -> bool {
-    !ledger.has_lost_shares(partition) && stamp.standing == Standing::Leads
+/// The subject of a violation by a share group in a partition.
+pub(crate) fn subject(ledger: &Ledger, partition: PartitionId) -> Subject {
+    ledger.subject(partition).and(Scope::topic(SHARE_TOPIC)).waivable_by(&LOST_SHARE_STATE)
 }
 
 /// Records that a member was given in an answer.
@@ -87,17 +89,13 @@ pub(crate) fn given(
     stamp: &Stamp,
 ) {
     let limit = ledger.share_deliveries_max;
-    let is_binding = stands(ledger, partition, stamp);
+    let is_binding = stamp.standing == Standing::Leads;
     let mut found = Vec::new();
     let led_since = ledger.partitions[partition].led_since;
     let facts = ledger.shares.entry((group.clone(), partition)).or_default();
     for offset in given.first..=given.last {
         let times = facts.given.entry(offset).or_default();
         *times = (*times).max(given.deliveries);
-        if !is_binding {
-            facts.holders.remove(&offset);
-            continue;
-        }
         if given.deliveries > limit {
             found.push((
                 offset,
@@ -107,6 +105,10 @@ pub(crate) fn given(
         if facts.done.get(&offset).is_some_and(|done| *done < given.sent) {
             let what = "was delivered again after its acknowledgement was confirmed";
             found.push((offset, format!("{what} ({})", line.member)));
+        }
+        if !is_binding {
+            facts.holders.remove(&offset);
+            continue;
         }
         // The answer was long on its way: its lock may be over, or its connection, and the record somebody else's by right.
         let is_overtaken = facts.holders.get(&offset).is_some_and(|holder| holder.given_at > stamp.at);
@@ -125,7 +127,8 @@ pub(crate) fn given(
     }
     for (offset, sentence) in found {
         let object = object(ledger, group, partition, offset);
-        ledger.violate(Check::Shr, now, object, sentence);
+        let subject = subject(ledger, partition).granted_if(!is_binding, &DEPOSED_LEADER);
+        ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
     }
 }
 
@@ -143,7 +146,7 @@ pub(crate) fn heard(ledger: &mut Ledger, now: Time, group: &Str, line: &Line, se
     }
     for (partition, sentence) in found {
         let object = format!("group {group}, {}", ledger.partitions[partition].name);
-        ledger.violate(Check::Shr, now, object, sentence);
+        ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject(ledger, partition));
     }
 }
 
@@ -164,7 +167,7 @@ pub(crate) fn done(
     offsets: &[i64],
     stamp: &Stamp,
 ) {
-    if ledger.has_lost_shares(partition) || stamp.standing == Standing::GivenUp {
+    if stamp.standing == Standing::GivenUp {
         return;
     }
     let facts = ledger.shares.entry((group.clone(), partition)).or_default();
@@ -179,9 +182,6 @@ pub(crate) fn lost(ledger: &mut Ledger, group: &Str, partition: PartitionId) {
 /// In the end, when everything is healed: the group has nothing left to do in a partition and stands at `start`. Every
 /// record that was promised from where it has begun was somebody's.
 pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: PartitionId, start: i64) {
-    if ledger.has_lost_shares(partition) {
-        return;
-    }
     let limit = u32::from(ledger.share_deliveries_max.unsigned_abs());
     let facts = ledger.shares.entry((group.clone(), partition)).or_default();
     let before = facts.start;
@@ -190,12 +190,13 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
     if start < before {
         let object = object(ledger, group, partition, start);
         let sentence = format!("the group's start offset decreased to this offset from {before}");
-        ledger.violate(Check::Shr, now, object, sentence);
+        ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject(ledger, partition));
     }
     let Some((first, _)) = facts.given.first_key_value() else { return };
     let records = &ledger.partitions[partition];
     let kept = records.deleted_to.max(records.delete_asked).max(records.start_seen).max(*first);
-    if records.may_expire || facts.lost_answers >= limit || kept >= start {
+    let kept = if records.may_expire { kept.max(records.start_reached) } else { kept };
+    if kept >= start {
         return;
     }
     let promised = records.acknowledged.range(kept..start);
@@ -207,6 +208,7 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
     if let Some(offset) = missing.map(|(offset, _)| *offset).next() {
         let object = object(ledger, group, partition, offset);
         let sentence = format!("the group's start offset is {start}, but this record was never delivered");
-        ledger.violate(Check::Shr, now, object, sentence);
+        let subject = subject(ledger, partition).granted_if(facts.lost_answers >= limit, &LOST_DELIVERIES);
+        ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
     }
 }

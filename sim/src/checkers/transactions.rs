@@ -3,16 +3,18 @@
 //!
 //! In the old protocol the transactions of a producer share its epoch, and so do their markers. One that its
 //! coordinator has given up and sent again may arrive when the next transaction is open, and ends it in that partition
-//! (KIP-890). A transaction that such a marker was seen to meet is counted and not failed; in the new protocol every
-//! transaction has an epoch of its own, and nothing is excused.
+//! (KIP-890). The waiver `late-marker` covers that partition of that transaction; in the new protocol every
+//! transaction has an epoch of its own, and it does not apply.
 
 use klamm_core::sorted::SortedMap;
+use klamm_core::types::TopicPartition;
 
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
+use crate::waivers::{LATE_MARKER, Scope, Subject};
 
 /// What a transaction has come to, as far as its producer knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -63,10 +65,22 @@ pub(crate) struct Transaction {
 }
 
 impl Transaction {
-    /// A marker of another transaction of its epoch may have ended it.
-    fn has_met_ghost(&self, ledger: &Ledger) -> bool {
-        let meets = |(at, producer): &(Time, (i64, i16))| *at >= self.begun && *producer == self.producer;
-        self.is_old && ledger.ghost_markers.iter().any(meets)
+    /// Adds the late markers to a subject that can explain why the transaction `shows` in a partition, or does not. They must
+    /// have arrived between its start and `ended`.
+    fn with_late_markers(
+        &self,
+        subject: Subject,
+        name: &TopicPartition,
+        shows: bool,
+        ended: Time,
+    ) -> Subject {
+        if !self.is_old {
+            return subject;
+        }
+        subject
+            .and(Scope::markers(name, self.producer, shows))
+            .during(self.begun..=ended)
+            .waivable_by(&LATE_MARKER)
     }
 }
 
@@ -80,34 +94,39 @@ pub(crate) struct Transactor<'a> {
 }
 
 impl Transactor<'_> {
-    /// Whether some of its transactions are legally lost, or what was known of them.
-    pub(crate) fn has_lost(&self, ledger: &Ledger) -> bool {
-        ledger.has_lost_transactions(Some(self.id), self.partitions)
+    /// The subject of a violation by its transactions.
+    pub(crate) fn subject(&self, ledger: &Ledger) -> Subject {
+        ledger.transaction_subject(Some(self.id), self.partitions)
     }
 }
 
-/// A transaction that is not decided was looked at; `shows` says whether a record of it was read.
+fn raise(ledger: &mut Ledger, violation: Violation, subject: &Subject) {
+    match ledger.waive(violation.check, violation.time, subject) {
+        Some(waiver) if *waiver == LATE_MARKER => ledger.coverage.hit(Point::GhostMarker),
+        Some(_) => {}
+        None => ledger.violations.push(violation),
+    }
+}
+
+/// A transaction that is not decided was looked at; `shows_in` is the partition in which a record of it was read.
 pub(crate) fn check_open(
     ledger: &mut Ledger,
     now: Time,
     transactor: &Transactor<'_>,
     (number, transaction): (u32, &Transaction),
-    shows: bool,
+    shows_in: Option<PartitionId>,
 ) {
     ledger.coverage.hit(Point::OpenTransactionLookedAt);
-    if !shows || transactor.has_lost(ledger) {
-        return;
-    }
-    if transaction.has_met_ghost(ledger) {
-        return ledger.coverage.hit(Point::GhostMarker);
-    }
+    let Some(partition) = shows_in else { return };
     let object = format!("transaction {number} of {}", transactor.id);
-    ledger.violate(
-        Check::Abr,
+    let sentence = format!("{}, but its records are visible with read_committed", transaction.outcome);
+    let subject = transaction.with_late_markers(
+        transactor.subject(ledger),
+        &ledger.partitions[partition].name,
+        true,
         now,
-        object,
-        format!("{}, but its records are visible with read_committed", transaction.outcome),
     );
+    raise(ledger, Violation::new(Check::Abr, now, object, sentence), &subject);
 }
 
 /// Holds what was read against what was told: `shown` says for each partition which transactions show, and how often.
@@ -118,33 +137,42 @@ pub(crate) fn check(
     transactions: &[Transaction],
     shown: &[SortedMap<u32, u32>],
 ) {
-    if transactor.has_lost(ledger) {
-        return;
-    }
     for (number, transaction) in transactions.iter().enumerate() {
+        // The coordinator accepts nothing of the next transaction until all markers of this one are written.
+        let ended = transactions.get(number + 2).map_or(now, |later| later.begun);
         let number = u32::try_from(number).expect("few transactions");
         let times: Vec<u32> = shown.iter().map(|shown| shown.get(&number).copied().unwrap_or(0)).collect();
         let (some, all) = (times.iter().any(|times| *times > 0), times.iter().all(|times| *times > 0));
         let object = format!("transaction {number} of {}", transactor.id);
         if times.iter().any(|times| *times > 1) {
-            ledger.violate(
-                Check::Dup,
-                now,
-                object.clone(),
-                format!("its records are duplicated; copies per partition: {}", plain(&times)),
+            let sentence = format!("its records are duplicated; copies per partition: {}", plain(&times));
+            raise(
+                ledger,
+                Violation::new(Check::Dup, now, object.clone(), sentence),
+                &transactor.subject(ledger),
             );
         }
         let outcome = transaction.outcome;
-        match outcome.breaks(some, all) {
-            Some(_) if transaction.has_met_ghost(ledger) => ledger.coverage.hit(Point::GhostMarker),
-            Some(check) => {
-                let sentence = format!(
-                    "{outcome}, but it is not visible in all of its partitions; copies per partition: {}",
-                    plain(&times)
-                );
-                ledger.violate(check, now, object, sentence);
-            }
-            None => {}
-        }
+        let Some(check) = outcome.breaks(some, all) else { continue };
+        // Each partition that contradicts the outcome needs its own late marker.
+        let subjects = |shows: bool| -> Vec<Subject> {
+            let wrong = transactor.partitions.iter().zip(&times).filter(|(_, times)| (**times > 0) == shows);
+            let names = wrong.map(|(partition, _)| &ledger.partitions[*partition].name);
+            names
+                .map(|name| transaction.with_late_markers(transactor.subject(ledger), name, shows, ended))
+                .collect()
+        };
+        let is_covered = |subject: &Subject| ledger.waiver_for(check, now, subject).is_some();
+        let subjects = subjects(match outcome {
+            Outcome::Open | Outcome::Aborted => true,
+            Outcome::Committed => false,
+            Outcome::Unknown => subjects(true).iter().all(is_covered),
+        });
+        let subject = subjects.iter().find(|subject| !is_covered(subject)).unwrap_or(&subjects[0]);
+        let sentence = format!(
+            "{outcome}, but it is not visible in all of its partitions; copies per partition: {}",
+            plain(&times)
+        );
+        raise(ledger, Violation::new(check, now, object, sentence), subject);
     }
 }

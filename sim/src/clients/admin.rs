@@ -11,12 +11,13 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient};
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::ledger::{Existence, Ledger, PartitionId, TopicFacts};
 use crate::network::{NodeId, Stamp};
 use crate::random::Stream;
+use crate::waivers::{Scope, Subject};
 
 /// A topic to be created.
 #[derive(Clone, Debug)]
@@ -309,11 +310,12 @@ impl Admin {
                 self.cluster.change_contact();
             }
             Err(error) => {
-                if !ledger.damaged {
-                    let sentence =
-                        format!("the valid request to {operation} was rejected with {}", error.name());
-                    ledger.violate(Check::Meta, now, "admin", sentence);
-                }
+                let sentence = format!("the valid request to {operation} was rejected with {}", error.name());
+                let subject = match operation {
+                    Operation::DeleteRecords(partition, _) => ledger.subject(partition),
+                    _ => Subject::of(Scope::metadata()),
+                };
+                ledger.raise(Violation::new(Check::Meta, now, "admin", sentence), &subject);
                 self.current = None;
             }
         }

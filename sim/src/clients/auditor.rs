@@ -10,7 +10,7 @@ use klamm_wire::{Records, Str, Uuid};
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::record::{RecordId, decode};
 use super::{ClientEffect, ClientInput, SimClient};
-use crate::checkers::{Check, metadata};
+use crate::checkers::{Check, Violation, metadata};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
@@ -279,9 +279,9 @@ impl Auditor {
     /// Topics that nobody has asked for.
     fn check_strangers(&self, now: Time, ledger: &mut Ledger) {
         let stranger = self.audit.topics.keys().find(|name| !ledger.topics.contains_key(*name));
-        if let Some(name) = stranger.filter(|_| !ledger.damaged) {
+        if let Some(name) = stranger {
             let object = format!("topic {name}");
-            ledger.violate(Check::Meta, now, object, "exists, but no client created it");
+            ledger.raise_in_metadata(Check::Meta, now, object, "exists, but no client created it");
         }
     }
 
@@ -291,11 +291,11 @@ impl Auditor {
         let batches = match decode(bytes) {
             Ok(batches) => batches,
             Err(sentence) => {
-                if ledger.damaged {
+                let object = format!("{} from offset {next}", ledger.partitions[partition].name);
+                if !ledger
+                    .raise(Violation::new(Check::Vis, now, object, sentence), &ledger.subject(partition))
+                {
                     ledger.coverage.hit(Point::DamageNoticed);
-                } else {
-                    let object = format!("{} from offset {next}", ledger.partitions[partition].name);
-                    ledger.violate(Check::Vis, now, object, sentence);
                 }
                 self.stage = self.next_partition(partition + 1, ledger);
                 return;
@@ -313,22 +313,17 @@ impl Auditor {
                         let (record, offset, end) = (id.to_string(), record.offset, batch.end);
                         ledger.tell(|| Told::Read { partition, record, offset, end });
                     }
-                    Err(_) if ledger.is_astray(record) => ledger.coverage.hit(Point::AstrayRead),
-                    Err(sentence) => {
-                        let object =
-                            format!("{} offset {}", ledger.partitions[partition].name, record.offset);
-                        ledger.violate(Check::Off, now, object, sentence);
-                    }
+                    Err(sentence) => ledger.unidentified(now, partition, record, sentence),
                 }
             }
             next = next.max(batch.end);
         }
         let end = log.end;
         let stuck = empty && next < end;
-        if stuck && !ledger.damaged {
+        if stuck {
             let object = format!("{} offset {next}", ledger.partitions[partition].name);
             let sentence = format!("a fetch returns no records, although the log ends at {end}");
-            ledger.violate(Check::Ack, now, object, sentence);
+            ledger.raise(Violation::new(Check::Ack, now, object, sentence), &ledger.subject(partition));
         }
         self.stage = if stuck || next >= end {
             self.next_partition(partition + 1, ledger)

@@ -20,13 +20,14 @@ use klamm_wire::messages::{
 use super::cluster::{Cluster, ClusterConfig, News, node_of};
 use super::transactor::passes;
 use super::{ClientEffect, ClientInput, SimClient, offsets};
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
 use crate::random::Stream;
+use crate::waivers::{DEPOSED_LEADER, LOST_GROUP_STATE, Scope, Subject};
 
 /// What is asked for, and is to be done next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,7 +120,10 @@ impl Bookkeeper {
 
     fn pump(&mut self, now: Time, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>) {
         self.cluster.keep_up(now, ledger, fx);
-        if self.ending && ledger.has_lost_group_transactions(GROUP, Some(ID)) {
+        if self.ending
+            && self.step != Step::Done
+            && ledger.waive(Check::Live, now, &subject(ledger, Time::default())).is_some()
+        {
             // A marker that is lost with the power leaves a transaction open that nobody knows of.
             self.step = Step::Done;
         }
@@ -222,7 +226,7 @@ impl Bookkeeper {
             }
             (Step::End(commits), Response::EndTxn(answer)) => {
                 if answer.error_code.is_none() {
-                    self.on_decided(now, commits && !is_lost, ledger);
+                    self.on_decided(now, commits, is_lost, ledger);
                     self.producer = (answer.producer_id, answer.producer_epoch);
                 }
                 answer.error_code
@@ -250,17 +254,21 @@ impl Bookkeeper {
 
     /// GRP: until now the offset was about to be replaced, and nobody may have been told that it is stable.
     ///
-    /// `commits`: if the new one takes its place.
-    fn on_decided(&mut self, now: Time, commits: bool, ledger: &mut Ledger) {
+    /// `commits`: if the new one takes its place. `is_lost`: if an allowed loss may have taken it.
+    fn on_decided(&mut self, now: Time, commits: bool, is_lost: bool, ledger: &mut Ledger) {
         if let Some(told) = self.told.take().filter(|_| commits) {
             let object = format!("group {GROUP}, {}", ledger.partitions[self.config.partition].name);
             let sentence = format!(
                 "offset {told} was returned as stable while an open transaction had committed offset {}",
                 self.offset
             );
-            ledger.violate(Check::Grp, now, object, sentence);
+            // The lost state of the transaction coordinator does not explain this.
+            let subject = Subject::of(Scope::group(GROUP))
+                .and(Scope::transactional_id(ID))
+                .granted_if(is_lost, &LOST_GROUP_STATE);
+            ledger.raise(Violation::new(Check::Grp, now, object, sentence), &subject);
         }
-        if commits {
+        if commits && !is_lost {
             self.decided = Some(self.offset);
         }
         self.step = Step::Read;
@@ -269,14 +277,18 @@ impl Bookkeeper {
     /// GRP: what a transaction has decided is there.
     fn on_read(&mut self, now: Time, offset: i64, stamp: &Stamp, ledger: &mut Ledger) {
         let decided = *self.decided.get_or_insert(offset);
-        if !binds(stamp, ledger) || ledger.has_lost_transactions(Some(ID), &[]) {
+        let subject = subject(ledger, stamp.at)
+            .granted_if(stamp.standing == Standing::GivenUp, &LOST_GROUP_STATE)
+            .granted_if(stamp.standing == Standing::Succeeded, &DEPOSED_LEADER);
+        if ledger.waiver_for(Check::Grp, now, &subject).is_some() {
             // Who has said it may not speak for the group: what the next one says may be another offset.
             self.decided = None;
-        } else if offset != decided {
+        }
+        if offset != decided {
             let object = format!("group {GROUP}, {}", ledger.partitions[self.config.partition].name);
             let sentence =
                 format!("the coordinator returns offset {offset}, but transactions committed {decided}");
-            ledger.violate(Check::Grp, now, object, sentence);
+            ledger.raise(Violation::new(Check::Grp, now, object, sentence), &subject);
         }
         if self.ending {
             self.step = Step::Done;
@@ -328,6 +340,15 @@ impl Bookkeeper {
             self.look_for_group(self.step);
         }
     }
+}
+
+/// The subject of a violation by the transactions, which an allowed loss of the group's offsets explains from `since` on.
+fn subject(ledger: &Ledger, since: Time) -> Subject {
+    ledger
+        .transaction_subject(Some(ID), &[])
+        .and(Scope::group(GROUP))
+        .during(since..)
+        .waivable_by(&LOST_GROUP_STATE)
 }
 
 /// Whether what was said about offsets binds who said it, and all others.

@@ -553,9 +553,6 @@ impl<P> Cluster<P> {
 
 /// META: who is in sync with a leader is alive; brokers that are fenced leave the ISR in the same step.
 fn check_in_sync(now: Time, answer: &MetadataResponse, client: &Str, ledger: &mut Ledger) {
-    if ledger.damaged {
-        return;
-    }
     for topic in &answer.topics {
         for partition in topic.partitions.iter().filter(|partition| partition.leader_id >= 0) {
             ledger.in_sync_told(topic.name.clone().unwrap_or_default(), partition);
@@ -566,7 +563,7 @@ fn check_in_sync(now: Time, answer: &MetadataResponse, client: &Str, ledger: &mu
                 let sentence = format!(
                     "{client} got metadata with leader {leader} and broker {id} in the ISR, but that broker is not online"
                 );
-                ledger.violate(Check::Meta, now, object, sentence);
+                ledger.raise_in_metadata(Check::Meta, now, object, sentence);
             }
         }
     }

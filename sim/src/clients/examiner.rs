@@ -14,13 +14,14 @@ use super::machine::{Driver, cluster_config};
 use super::record::RecordId;
 use super::worker::excerpt;
 use super::{ClientEffect, ClientInput, SimClient};
-use crate::checkers::Check;
 use crate::checkers::pipelines::{self, Pipeline, Processed};
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::NodeId;
 use crate::random::Stream;
+use crate::waivers::{MISDIRECTED_WRITE, Subject};
 
 /// How long a poll waits, in milliseconds.
 const POLL_MS: u32 = 500;
@@ -79,27 +80,20 @@ impl Examiner {
 
     fn on_record(&mut self, now: Time, record: &ConsumerRecord, ledger: &mut Ledger) {
         let place = record.value.as_ref().and_then(parse);
-        if ledger
-            .values_astray(record.offset)
-            .any(|value| value == record.value.as_deref().unwrap_or_default())
-        {
-            ledger.coverage.hit(Point::AstrayRead);
-            // It may as well stand where it was meant to.
-            if let Some((partition, offset, id)) = place {
-                self.processed.entry((partition, offset)).or_insert_with(|| vec![(id, 0)]);
+        let Some(place) = place else {
+            let value = record.value.as_deref().unwrap_or_default();
+            // A worker copies what it reads, also if that is another partition's.
+            let copied = record.value.as_ref().and_then(split);
+            let is_astray = ledger.values_astray(record.offset).any(|astray| astray == value)
+                || copied.is_some_and(|((_, offset), copy)| {
+                    ledger.values_astray(offset).any(|astray| excerpt(astray) == copy)
+                });
+            let object = format!("{} offset {}", record.partition, record.offset);
+            let violation = Violation::new(Check::Exo, now, object, "no worker wrote this record");
+            if !ledger.raise(violation, &Subject::default().granted_if(is_astray, &MISDIRECTED_WRITE)) {
+                ledger.coverage.hit(Point::AstrayRead);
             }
             return;
-        }
-        // A worker copies what it reads, also if that is another partition's.
-        let copied = record.value.as_ref().and_then(split);
-        if copied.is_some_and(|((_, offset), copy)| {
-            ledger.values_astray(offset).any(|value| excerpt(value) == copy)
-        }) {
-            return ledger.coverage.hit(Point::AstrayRead);
-        }
-        let Some(place) = place else {
-            let object = format!("{} offset {}", record.partition, record.offset);
-            return ledger.violate(Check::Exo, now, object, "no worker wrote this record");
         };
         let outputs = self.outputs(ledger);
         let pipeline = Pipeline { group: &self.config.group, inputs: &self.config.inputs, outputs: &outputs };

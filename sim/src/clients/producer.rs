@@ -13,6 +13,7 @@ use super::cluster::{Cluster, ClusterConfig, News};
 use super::record::{BatchProducer, RecordId, encode_in};
 use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
+use crate::checkers::duplicates::{self, Rejected};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::ledger::{Ledger, Level, PartitionId};
@@ -479,7 +480,7 @@ impl Producer {
                 if told {
                     self.queues[queue].places.push((sealed.ordinal, base_offset));
                 }
-                // One that comes late says nothing about those behind it (64757).
+                // One that comes late says nothing about those behind it.
                 let mut places = self.queues[queue].places.iter();
                 if places.all(|(ordinal, _)| *ordinal <= sealed.ordinal) {
                     self.queues[queue].promised = Some((stamp.clone(), epoch));
@@ -494,25 +495,19 @@ impl Producer {
                 self.queues[queue].retry_at = Some(retry_at);
             }
             error => {
-                let Queue { partition, promised, .. } = &self.queues[queue];
-                let partition = *partition;
-                let still = |(stamp, epoch): &(Stamp, i32)| ledger.still_stands(partition, stamp, *epoch);
-                // What comes before it may be lost by contract, and then what comes behind it be taken first.
-                let before = sealed.promised_before.iter().chain(promised);
-                let stands =
-                    before.into_iter().all(still) && ledger.still_stands(partition, &sealed.since, -1);
-                // Who has led before, and has not heard of its successor, has not got what that one has acknowledged.
-                let stands = stands && ledger.is_newest_leader(partition, stamp.node, epoch);
-                // Whose copy was begun behind all that comes before it takes whatever arrives first for the beginning.
-                let places =
-                    self.queues[queue].places.iter().filter(|(ordinal, _)| *ordinal < sealed.ordinal);
-                let newest_before = places.map(|(_, offset)| *offset).max().unwrap_or(0);
-                let stands = stands && ledger.knows_from(partition) <= newest_before;
-                if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && stands && !ledger.damaged {
-                    // The batches before were acknowledged and still have to be there.
-                    let object = format!("{} in {}", self.id(first), ledger.partitions[partition].name);
-                    let sentence = "has the next sequence number, but was rejected as out of order";
-                    ledger.violate(Check::Dup, now, object, sentence);
+                if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER {
+                    let Queue { partition, promised, places, .. } = &self.queues[queue];
+                    let earlier =
+                        sealed.promised_before.iter().chain(promised).map(|(stamp, epoch)| (stamp, *epoch));
+                    let places = places.iter().filter(|(ordinal, _)| *ordinal < sealed.ordinal);
+                    let rejected = Rejected {
+                        id: self.id(first),
+                        partition: *partition,
+                        response: (stamp, epoch),
+                        earlier: earlier.chain([(&sealed.since, -1)]).collect(),
+                        previous: places.map(|(_, offset)| *offset).max().unwrap_or(0),
+                    };
+                    duplicates::rejected(ledger, now, &rejected);
                 }
                 if sealed.times_sent == 1 && error != ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER {
                     for delta in 0..count {

@@ -11,7 +11,7 @@ use klamm_wire::{ErrorCode, Records, Str, Uuid};
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::record::decode;
 use super::{ClientEffect, ClientInput, SimClient};
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
@@ -427,11 +427,11 @@ impl Reader {
         let batches = match decode(bytes) {
             Ok(batches) => batches,
             Err(sentence) => {
-                if ledger.damaged {
+                let violation =
+                    Violation::new(Check::Vis, now, ledger.partitions[partition].name.to_string(), sentence);
+                if !ledger.raise(violation, &ledger.subject(partition)) {
                     ledger.coverage.hit(Point::DamageNoticed);
                     self.positions[index].lost = true;
-                } else {
-                    ledger.violate(Check::Vis, now, ledger.partitions[partition].name.to_string(), sentence);
                 }
                 return;
             }
@@ -450,10 +450,11 @@ impl Reader {
                 if record.offset > next && batch.base_offset > next {
                     self.check_gap(now, partition, next, record.offset, ledger);
                 }
-                if record.offset >= data.high_watermark && !ledger.damaged {
+                if record.offset >= data.high_watermark {
                     let object = format!("{} offset {}", ledger.partitions[partition].name, record.offset);
                     let sentence = format!("was read above the high watermark {}", data.high_watermark);
-                    ledger.violate(Check::Vis, now, object, sentence);
+                    ledger
+                        .raise(Violation::new(Check::Vis, now, object, sentence), &ledger.subject(partition));
                 }
                 if !batch.is_control() {
                     ledger.saw(now, partition, batch, record, stamp);
@@ -482,14 +483,14 @@ impl Reader {
     /// A consumer was given `to` where `from` was due: nothing that was promised may lie between.
     fn check_gap(&self, now: Time, partition: PartitionId, from: i64, to: i64, ledger: &mut Ledger) {
         let facts = &ledger.partitions[partition];
-        if ledger.damaged || facts.is_compacted {
+        if facts.is_compacted {
             return;
         }
         if let Some((offset, Promise { id, .. })) = facts.acknowledged.range(from..to).next() {
             let object = format!("{} offset {offset}", facts.name);
             let sentence =
                 format!("a consumer at offset {from} received offset {to} next, skipping record {id}");
-            ledger.violate(Check::Vis, now, object, sentence);
+            ledger.raise(Violation::new(Check::Vis, now, object, sentence), &ledger.subject(partition));
         }
     }
 }

@@ -24,6 +24,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient, settings};
+use crate::checkers::Check;
 use crate::checkers::shares::{self, Given, Line};
 use crate::clock::Time;
 use crate::coverage::Point;
@@ -556,15 +557,19 @@ impl Sharer {
         };
         // What the group has done may be legally lost where it is kept. The partition's leader still knows it, and has nothing new to
         // write: what is told stays behind until there is.
-        let lost = self.config.partitions.iter().filter(|partition| ledger.has_lost_shares(**partition));
-        let lost: Vec<&TopicPartition> = lost.map(|partition| &ledger.partitions[*partition].name).collect();
+        let is_waived = |name: &TopicPartition| {
+            let partition = ledger.find_partition(name);
+            partition.is_some_and(|partition| {
+                ledger.waive(Check::Live, now, &shares::subject(ledger, partition)).is_some()
+            })
+        };
         let mut at = SortedMap::new();
         for topic in &group.topics {
             let known = topic.partitions.iter().filter(|data| data.error_code.is_none());
             for data in known {
                 let name =
                     TopicPartition { topic: topic.topic_name.clone(), partition: data.partition_index };
-                if data.lag == 0 || lost.contains(&&name) {
+                if data.lag == 0 || is_waived(&name) {
                     at.insert(name, data.start_offset);
                 }
             }

@@ -24,6 +24,7 @@ use klamm_wire::{ErrorCode, Records, Str};
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::committed::Committed;
 use super::{ClientEffect, ClientInput, SimClient};
+use crate::checkers::Check;
 use crate::checkers::transactions::{self, Outcome, Transaction};
 use crate::clock::Time;
 use crate::coverage::Point;
@@ -45,7 +46,7 @@ enum Purpose {
     /// From the partition in this place.
     Fetch(usize),
     /// The same, while the transaction is open.
-    Look,
+    Look(usize),
 }
 
 /// What is to be done next.
@@ -150,7 +151,8 @@ impl Transactor {
         self.cluster.keep_up(now, ledger, fx);
         if self.ending
             && !self.gives_up
-            && ledger.has_lost_transactions(Some(&self.id), &self.config.partitions)
+            && !self.is_done()
+            && ledger.waive(Check::Live, now, &self.known().subject(ledger)).is_some()
         {
             // A marker that is lost with the power leaves a transaction open that nobody knows of, and nobody reads beyond it. What
             // is known to be open is ended all the same: others read these partitions, too.
@@ -167,7 +169,9 @@ impl Transactor {
             Step::Begin => self.begin(now, ledger),
             Step::Add => self.add(now, ledger, fx),
             Step::Produce(left) => self.produce(now, &left, ledger, fx),
-            Step::Look(place) => self.fetch(now, place, self.ends[place] - 1, Purpose::Look, ledger, fx),
+            Step::Look(place) => {
+                self.fetch(now, place, self.ends[place] - 1, Purpose::Look(place), ledger, fx)
+            }
             Step::End(commit) => self.end(now, commit, fx),
             Step::Read => self.read(now, ledger, fx),
             Step::Done => {}
@@ -254,7 +258,7 @@ impl Transactor {
             // Where a record was acknowledged without its offset there is nothing to look at.
             if self.ends.get(place).is_some_and(|end| *end > 0) {
                 self.step = Step::Look(place);
-                return self.fetch(now, place, self.ends[place] - 1, Purpose::Look, ledger, fx);
+                return self.fetch(now, place, self.ends[place] - 1, Purpose::Look(place), ledger, fx);
             }
             self.step = Step::End(self.commits);
             return self.end(now, self.commits, fx);
@@ -418,9 +422,9 @@ impl Transactor {
                     None => self.next_at = now.after_ms(50),
                 }
             }
-            (Purpose::Look, Response::Fetch(answer)) => {
+            (Purpose::Look(place), Response::Fetch(answer)) => {
                 let looked = answer.responses.iter().flat_map(|topic| &topic.partitions);
-                looked.for_each(|data| self.on_looked(now, data, ledger));
+                looked.for_each(|data| self.on_looked(now, place, data, ledger));
                 self.step = Step::End(self.commits);
             }
             (purpose, response) => {
@@ -456,7 +460,7 @@ impl Transactor {
         for purpose in purposes {
             match purpose {
                 Purpose::Init | Purpose::Fetch(_) => {}
-                Purpose::Look => self.step = Step::End(self.commits),
+                Purpose::Look(_) => self.step = Step::End(self.commits),
                 Purpose::Produce(_) if self.config.is_old && self.random.chance(500_000) => {
                     self.begins_anew = true;
                     self.step = Step::End(false);
@@ -472,7 +476,7 @@ impl Transactor {
     }
 
     /// Nothing of the transaction that is open shows: nobody was asked to commit it.
-    fn on_looked(&mut self, now: Time, data: &PartitionData, ledger: &mut Ledger) {
+    fn on_looked(&mut self, now: Time, place: usize, data: &PartitionData, ledger: &mut Ledger) {
         let (producer_id, epoch) = self.producer;
         let bytes = data.records.as_ref().map(Records::to_bytes).unwrap_or_default();
         // If it was given up meanwhile, it is hidden.
@@ -486,7 +490,8 @@ impl Transactor {
         };
         let shows = batches.any(|batch| batch.records().map_while(Result::ok).any(is_own));
         let open = self.transactions.last().expect("one is open");
-        transactions::check_open(ledger, now, &self.known(), (self.number(), open), shows);
+        let shows_in = shows.then_some(self.config.partitions[place]);
+        transactions::check_open(ledger, now, &self.known(), (self.number(), open), shows_in);
     }
 
     /// Others write to the same partitions. What their coordinator has lost with the power, nobody ends but an operator, and nobody
@@ -499,7 +504,9 @@ impl Transactor {
             return;
         }
         let since = *self.held_since.get_or_insert(now);
-        if now > since.after_ms(HELD_MS) && ledger.has_lost_transactions(None, &[]) {
+        if now > since.after_ms(HELD_MS)
+            && ledger.waive(Check::Live, now, &ledger.transaction_subject(None, &[])).is_some()
+        {
             self.step = Step::Done;
         }
     }

@@ -20,13 +20,14 @@ use klamm_wire::{ErrorCode, Uuid};
 
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient};
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
 use crate::ledger::{Ledger, VoterChange};
 use crate::network::NodeId;
 use crate::random::Stream;
+use crate::waivers::{Scope, Subject};
 use crate::world::address::CONTROLLER_LISTENER;
 
 /// How voters are changed.
@@ -214,10 +215,10 @@ impl VoterOperator {
         ledger.voters.settle(asked_at, change);
         match (change, error) {
             (change, ErrorCode::NONE) => {
-                if waits && !ledger.damaged && !ledger.voters.was_made(asked_at, change) {
+                if waits && !ledger.voters.was_made(asked_at, change) {
                     let sentence =
                         format!("the voter change {} was confirmed, but never committed", plain(&change));
-                    ledger.violate(Check::Meta, now, "voters", sentence);
+                    ledger.raise_in_metadata(Check::Meta, now, "voters", sentence);
                 }
                 ledger.coverage.hit(match change {
                     VoterChange::Add(_) => Point::VoterAdded,
@@ -233,15 +234,19 @@ impl VoterOperator {
                 self.cluster.on_error(now, error);
                 self.cluster.change_contact();
             }
-            // A majority may have lost its disks, and with them that voters stood in the log.
-            (_, ErrorCode::UNSUPPORTED_VERSION) if ledger.damaged => {}
             (change, error) => {
                 let sentence = format!(
                     "the voter change {change} was rejected with {}",
                     error.name(),
                     change = plain(&change)
                 );
-                ledger.violate(Check::Meta, now, "voters", sentence);
+                // Damage may have taken the record of the voters, and `kraft.version` with it. It explains no other error.
+                let subject = if error == ErrorCode::UNSUPPORTED_VERSION {
+                    Subject::of(Scope::metadata())
+                } else {
+                    Subject::default()
+                };
+                ledger.raise(Violation::new(Check::Meta, now, "voters", sentence), &subject);
             }
         }
     }
@@ -251,9 +256,9 @@ impl VoterOperator {
             ErrorCode::NONE => {
                 self.are_recorded = true;
                 ledger.coverage.hit(Point::VotersRecorded);
-                if !ledger.damaged && !ledger.voters.are_recorded() {
+                if !ledger.voters.are_recorded() {
                     let sentence = "kraft.version 1 was confirmed, but no voters record was committed";
-                    ledger.violate(Check::Meta, now, "voters", sentence.to_owned());
+                    ledger.raise_in_metadata(Check::Meta, now, "voters", sentence);
                 }
             }
             // The leader has not heard of all voters yet; or it takes long.

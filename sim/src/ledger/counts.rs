@@ -11,6 +11,7 @@ use crate::clients::auditor::Audit;
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::replicas::Replicas;
+use crate::waivers::Scope;
 
 /// What happened to the records of a run, or of a campaign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +29,7 @@ pub struct RecordCounts {
     pub lost_in_audit: u64,
     /// The part of `lost_in_audit` that the contract allows.
     pub lost_in_audit_allowed: u64,
-    /// Runs in which a fault damaged the only copy, or every copy. Their later losses are allowed, and are not counted.
+    /// Runs in which a fault damaged the only copy, or every copy. Later losses of the damaged data are allowed, and are not counted.
     pub uncounted_runs: u64,
 }
 
@@ -157,9 +158,6 @@ impl Ledger {
 
     /// At the end of a run with a violation: notes the acknowledged records that are gone although the contract protects them.
     pub(crate) fn note_unexcused(&mut self, replicas: &Replicas) {
-        if self.damaged {
-            return;
-        }
         // The offsets that the current leader of each partition holds.
         let mut held = vec![None; self.partitions.len()];
         for truth in replicas.partitions() {
@@ -184,6 +182,7 @@ impl Ledger {
                 }
             }
         }
+        gone.retain(|(partition, _)| !self.is_damaged(Scope::partition(&self.partitions[*partition].name)));
         gone.sort_unstable();
         gone.into_iter().for_each(|(partition, offset)| self.note_lost(partition, offset, None));
     }

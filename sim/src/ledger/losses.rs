@@ -3,11 +3,13 @@
 //! Whatever a check lets go, it lets go for one of these: what is lost in one partition excuses nothing in another. A group's
 //! offsets, a transaction and a share group each have a partition of an internal topic, where their coordinator keeps them.
 
-use klamm_core::types::{LeaderEpoch, OFFSETS_TOPIC, Offset, SHARE_TOPIC, TRANSACTION_TOPIC, TopicPartition};
+use klamm_core::types::{LeaderEpoch, OFFSETS_TOPIC, Offset, TRANSACTION_TOPIC, TopicPartition};
 
 use super::excuse::Excuse;
 use super::{Ledger, PartitionId};
+use crate::checkers::Check;
 use crate::network::NodeId;
+use crate::waivers::{LOST_TRANSACTION_STATE, Scope, Subject};
 
 /// A leader was elected that lacks something committed, and the contract lets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,6 +78,7 @@ impl Ledger {
             self.moment += 1;
             self.lose_offsets(loss.log.partition);
         }
+        self.grant_lost_state(&loss.log);
         self.losses.all.push((self.moment, loss));
     }
 
@@ -97,28 +100,16 @@ impl Ledger {
         self.losses.last(OFFSETS_TOPIC, shard_of(group, self.losses.shards.0))
     }
 
-    /// Whether what the coordinator knows of a transactional id was legally lost, or of any, or records or markers of its
-    /// transactions in these partitions.
+    /// The subject of a violation by the transactions of an id, or of any id, in these partitions.
+    pub(crate) fn transaction_subject(&self, id: Option<&str>, partitions: &[PartitionId]) -> Subject {
+        let state = Subject::of(id.map_or_else(|| Scope::topic(TRANSACTION_TOPIC), Scope::transactional_id));
+        let scopes = partitions.iter().map(|partition| Scope::partition(&self.partitions[*partition].name));
+        scopes.fold(state, Subject::and).waivable_by(&LOST_TRANSACTION_STATE)
+    }
+
+    /// Whether a waiver covers the transactions of an id, or of any id, in these partitions.
     pub(crate) fn has_lost_transactions(&self, id: Option<&str>, partitions: &[PartitionId]) -> bool {
-        let shard = id.and_then(|id| shard_of(id, self.losses.shards.1));
-        self.damaged
-            || self.losses.last(TRANSACTION_TOPIC, shard) > 0
-            || partitions.iter().any(|partition| self.has_lost(*partition))
-    }
-
-    /// Whether transactions that commit offsets of a group may be legally lost, or what they have committed, or their markers.
-    pub(crate) fn has_lost_group_transactions(&self, group: &str, id: Option<&str>) -> bool {
-        self.has_lost_transactions(id, &[]) || self.offsets_lost(group) > 0
-    }
-
-    /// Whether what share groups have done with the records of a partition was legally lost, or some of the records.
-    pub(crate) fn has_lost_shares(&self, partition: PartitionId) -> bool {
-        self.has_lost_share_states() || self.has_lost(partition)
-    }
-
-    /// Whether something that share coordinators had written was legally lost.
-    pub(crate) fn has_lost_share_states(&self) -> bool {
-        self.damaged || self.losses.last(SHARE_TOPIC, None) > 0
+        self.waiver_for(Check::Ato, self.expiry.now, &self.transaction_subject(id, partitions)).is_some()
     }
 }
 

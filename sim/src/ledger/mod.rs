@@ -32,7 +32,7 @@ use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 use crate::network::{NodeId, Stamp};
 use crate::replicas::{Terms, Timeline};
-use crate::waivers::{DAMAGED_METADATA, Grants, Scope};
+use crate::waivers::{ABANDONED_BATCH, Grants, MISDIRECTED_WRITE, Scope, Subject};
 
 pub use counts::{LostRecords, RecordCounts};
 pub use excuse::{Excuse, Tally};
@@ -114,6 +114,8 @@ pub struct PartitionFacts {
     pub delete_asked: i64,
     /// Highest log start offset told to anyone.
     pub start_seen: i64,
+    /// Highest log start offset that a replica has had. Records below it may be deleted.
+    pub(crate) start_reached: i64,
     /// Promised records by offset.
     pub acknowledged: Promises,
     /// Records given to consumers by offset.
@@ -269,7 +271,7 @@ pub struct Ledger {
     pub starts: u32,
     /// How often each node was started so far.
     pub lives: BTreeMap<NodeId, u32>,
-    /// Something beyond one node's promise has happened to the only copy.
+    /// Whether a fault may have damaged every copy of some data. No check reads it: [waivers](crate::waivers) name what was damaged.
     pub damaged: bool,
     /// Batches that a disk has written to wrong places.
     astray: Vec<ReadBatch>,
@@ -324,6 +326,7 @@ impl Ledger {
             deleted_to: 0,
             delete_asked: 0,
             start_seen: 0,
+            start_reached: 0,
             acknowledged: Promises::new(),
             seen: Promises::new(),
             told_leaders: SortedMap::new(),
@@ -415,6 +418,7 @@ impl Ledger {
     /// A producer goes on under another id and does not ask any more what became of a record.
     pub(crate) fn given_up(&mut self, id: RecordId) {
         self.entry(id).is_given_up = true;
+        self.grant(&ABANDONED_BATCH, Scope::record(id), self.expiry.now..);
     }
 
     /// Where a record of an idempotent producer was before, that is at `offset` now: whoever has read it there, reads it again.
@@ -425,8 +429,7 @@ impl Ledger {
             Fate::Acknowledged(at) => at,
             _ => sent.seen_at,
         };
-        let may_repeat = || self.partitions[sent.partition].may_repeat(before, offset);
-        Some(before).filter(|at| *at >= 0 && *at != offset && !may_repeat())
+        Some(before).filter(|at| *at >= 0 && *at != offset)
     }
 
     /// A client was told that a record, sent only once, is refused.
@@ -473,19 +476,19 @@ impl Ledger {
 
     /// A client was told a log start offset.
     pub fn start_told(&mut self, now: Time, partition: PartitionId, start: i64, stamp: &Stamp) {
-        if !self.still_stands(partition, stamp, -1) {
-            return;
-        }
+        let stands = self.still_stands(partition, stamp, -1);
         let facts = &mut self.partitions[partition];
         let highest_legal = facts.delete_asked;
         if start > highest_legal && !facts.may_expire {
-            let object = facts.name.to_string();
+            let name = facts.name.clone();
             let sentence = format!(
                 "the log start offset is {start}, but deletion was requested only up to {highest_legal}"
             );
-            return self.violate(Check::Ack, now, object, sentence);
+            return self.raise_in(Check::Ack, now, &name, sentence);
         }
-        facts.start_seen = facts.start_seen.max(start);
+        if stands {
+            facts.start_seen = facts.start_seen.max(start);
+        }
     }
 
     /// A client was told who leads a partition in an epoch, by whomever: everybody has to name the same.
@@ -498,12 +501,12 @@ impl Ledger {
     ) {
         let facts = &mut self.partitions[partition];
         let known = *facts.told_leaders.entry(epoch).or_insert(id);
-        if known != id && !self.damaged {
+        if known != id {
             let object = facts.name.to_string();
             let sentence = format!(
                 "clients received both broker {known} and broker {id} as the leader in epoch {epoch}"
             );
-            self.violate(Check::Ldr, now, object, sentence);
+            self.raise_in_metadata(Check::Ldr, now, object, sentence);
         }
     }
 
@@ -516,29 +519,34 @@ impl Ledger {
         }
     }
 
-    /// Something has happened to the only copy that one node cannot make good.
-    pub fn damage(&mut self) {
-        self.damaged = true;
-        self.grant(&DAMAGED_METADATA, Scope::metadata(), self.expiry.now..);
-        self.coverage.hit(Point::Damage);
-        for facts in &mut self.partitions {
-            facts.acknowledged.clear();
-            facts.seen.clear();
-        }
-    }
-
     /// A disk has written something to a wrong place.
     pub(crate) fn gone_astray(&mut self, data: Bytes) {
         self.astray.extend(record::decode(data).unwrap_or_default());
     }
 
-    /// Whether a record may be another partition's: nothing in a batch says whose it is, and compaction may have taken
-    /// others out of it since.
-    pub(crate) fn is_astray(&self, record: &ReadRecord) -> bool {
-        self.astray.iter().any(|batch| batch.records.contains(record))
+    /// Raises that a consumer has read a record that [`Self::identify`] rejects. It may be another partition's: a batch does not
+    /// name its partition, and compaction may have removed other records from it since.
+    pub(crate) fn unidentified(
+        &mut self,
+        now: Time,
+        partition: PartitionId,
+        record: &ReadRecord,
+        sentence: String,
+    ) {
+        let is_astray = self.astray.iter().any(|batch| batch.records.contains(record));
+        let object = format!("{} offset {}", self.partitions[partition].name, record.offset);
+        let subject = Subject::default().granted_if(is_astray, &MISDIRECTED_WRITE);
+        if !self.raise(Violation::new(Check::Off, now, object, sentence), &subject) {
+            self.coverage.hit(Point::AstrayRead);
+        }
     }
 
-    /// The values of such records at an offset; empty where one has none.
+    /// The subject of a violation in a partition of the workload.
+    pub(crate) fn subject(&self, partition: PartitionId) -> Subject {
+        Subject::of(Scope::partition(&self.partitions[partition].name))
+    }
+
+    /// The values of misdirected records at an offset; empty where one has none.
     pub(crate) fn values_astray(&self, offset: i64) -> impl Iterator<Item = &[u8]> {
         let records = self.astray.iter().flat_map(|batch| &batch.records);
         records

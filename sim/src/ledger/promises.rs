@@ -4,18 +4,24 @@
 //! as the log of every leader elected since has that epoch at that offset; when one has not, either the contract says
 //! that it need not, and the loss is counted, or a promise is broken.
 
+use core::ops::RangeFrom;
+
 use klamm_core::config::FlushPolicy;
+use klamm_core::sorted::SortedSet;
 use klamm_core::types::{LeaderEpoch, Offset};
 
 use super::excuse::Excuse;
 use super::{Fate, Ledger, PartitionId, Told};
-use crate::checkers::Check;
+use crate::checkers::{Check, Violation};
 use crate::clients::record::{ReadBatch, ReadRecord, RecordId};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::describe::plain;
 use crate::network::{NodeId, Stamp};
 use crate::replicas::Timeline;
+use crate::waivers::{
+    FAILOVER, FORGOTTEN_PRODUCER, LOST_PRODUCER_STATE, Resource, Scope, Subject, UNCLEAN_ELECTION, Waiver,
+};
 
 /// How much was promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +69,7 @@ pub(crate) struct Election {
 pub(super) struct Past {
     /// Everything stamped before it was sent before it.
     moment: u32,
+    time: Time,
     /// Below it the leader had deleted its records.
     start: Offset,
     /// Records from here on that were promised before are not in the leader's log.
@@ -72,20 +79,20 @@ pub(super) struct Past {
     is_unclean: bool,
     begun: Offset,
     lost: Option<(Offset, Excuse)>,
-    own_lost: Option<(Offset, Excuse)>,
 }
 
 impl super::PartitionFacts {
-    /// Whether what was at `before` may be there once more at `offset`: somebody has led in between whose copy was begun when the
-    /// first one was deleted, and with it what could tell that its producer sends it again. Or the second one has come with the leader
-    /// of another history, who has deleted what could show where the two part.
-    pub(super) fn may_repeat(&self, before: Offset, offset: Offset) -> bool {
+    /// The subject of a violation in which the record at `before` is appended again at `offset`. A leader in between may have begun
+    /// its log after the first copy was deleted. Or the second copy came with the leader of another history, which has deleted the
+    /// offset at which the two diverge.
+    pub(crate) fn repetition(&self, before: Offset, offset: Offset) -> Subject {
+        let is_forgotten = |past: &Past| past.begun > before && past.end <= offset;
         let is_of_other_history = |past: &Past| {
             past.start > before && past.lost.is_some_and(|(from, _)| (from..past.end).contains(&offset))
         };
-        self.elections
-            .iter()
-            .any(|past| past.begun > before && past.end <= offset || is_of_other_history(past))
+        Subject::of(Scope::partition(&self.name))
+            .granted_if(self.elections.iter().any(is_forgotten), &FORGOTTEN_PRODUCER)
+            .granted_if(self.elections.iter().any(is_of_other_history), &LOST_PRODUCER_STATE)
     }
 
     /// Whether the leader of an epoch has begun to lead only behind a later unclean election. Its log may part from that one's
@@ -97,24 +104,17 @@ impl super::PartitionFacts {
             && self.elections.iter().any(is_later)
     }
 
-    /// The lowest offset from which on records were ever legally lost, and with them what was known of their producers.
-    pub(crate) fn lost_from(&self) -> Option<Offset> {
-        let lost = self.elections.iter().flat_map(|past| past.lost.into_iter().chain(past.own_lost));
-        lost.map(|(from, _)| from).min()
-    }
-}
-
-impl Past {
-    /// Why a promise about an offset may be broken by this election.
-    fn excuse(&self, offset: Offset, promise: &Promise) -> Option<Excuse> {
-        let covers = |lost: Option<(Offset, Excuse)>| {
-            lost.filter(|(from, _)| *from <= offset).map(|(_, excuse)| excuse)
-        };
-        match promise.level {
-            Level::Committed => covers(self.lost),
-            Level::Leader if self.node != promise.node => Some(covers(self.lost).unwrap_or(Excuse::Failover)),
-            Level::Leader => covers(self.lost).or(covers(self.own_lost)),
+    /// The subject of a violation in which a record is lost. Only the `elections` at these times can explain that.
+    fn loss(&self, offset: Offset, promise: &Promise, elections: RangeFrom<Time>) -> Subject {
+        let mut subject = Subject::of(Scope::partition(&self.name).offset(offset)).during(elections.clone());
+        if promise.level == Level::Leader {
+            subject = subject.and(self.replica(promise.node).offset(offset)).during(elections);
         }
+        subject.waivable_by_loss()
+    }
+
+    fn replica(&self, node: NodeId) -> Scope {
+        Scope::of(Resource::Replica(self.name.clone(), node))
     }
 }
 
@@ -124,7 +124,7 @@ impl Ledger {
     pub(crate) fn still_stands(&self, partition: PartitionId, stamp: &Stamp, epoch: LeaderEpoch) -> bool {
         let is_later = |past: &Past| past.moment > stamp.moment || (epoch >= 0 && past.epoch > epoch);
         let lost_since = |past: &Past| past.lost.is_some() && is_later(past);
-        !self.damaged && !self.partitions[partition].elections.iter().any(lost_since)
+        !self.partitions[partition].elections.iter().any(lost_since)
     }
 
     /// Whether records of a partition were ever legally lost.
@@ -161,10 +161,6 @@ impl Ledger {
         self.tell(|| Told::Acknowledged(id, offset));
         let partition = self.entry(id).partition;
         let fate = self.entry(id).fate;
-        if self.damaged {
-            self.entry(id).fate = Fate::Excused;
-            return;
-        }
         let Some(offset) = offset else {
             let stands = self.still_stands(partition, stamp, epoch);
             self.entry(id).fate = if stands { Fate::AcknowledgedSomewhere } else { Fate::Excused };
@@ -172,8 +168,8 @@ impl Ledger {
         };
         self.entry(id).fate = Fate::Acknowledged(offset);
         let promise = Promise { id, epoch, level, node: stamp.node };
-        if let Some(excuse) = self.broken_since(now, partition, offset, &promise, stamp) {
-            self.excuse(id, offset, excuse);
+        if let Some(waiver) = self.broken_since(now, partition, offset, &promise, stamp) {
+            self.excuse(id, offset, waiver);
             return;
         }
         let facts = &mut self.partitions[partition];
@@ -185,7 +181,7 @@ impl Ledger {
                 "record {id} was acknowledged at the offset of record {other} (its earlier state: {})",
                 plain(&fate)
             );
-            self.violate(Check::Off, now, object, sentence);
+            self.raise(Violation::new(Check::Off, now, object, sentence), &self.subject(partition));
         }
     }
 
@@ -202,13 +198,12 @@ impl Ledger {
         let object = |ledger: &Self| format!("{} offset {offset}", ledger.partitions[partition].name);
         let id = match self.identify(partition, batch, record) {
             Ok(id) => id,
-            Err(_) if self.is_astray(record) => return self.coverage.hit(Point::AstrayRead),
-            Err(sentence) => return self.violate(Check::Off, now, object(self), sentence),
+            Err(sentence) => return self.unidentified(now, partition, record, sentence),
         };
         self.coverage.hit(Point::RecordRead);
         self.tell(|| Told::Read { partition, record: id.to_string(), offset, end: batch.end });
         let promise = Promise { id, epoch: batch.leader_epoch, level: Level::Committed, node: stamp.node };
-        if self.damaged || self.broken_since(now, partition, offset, &promise, stamp).is_some() {
+        if self.broken_since(now, partition, offset, &promise, stamp).is_some() {
             return;
         }
         let facts = &mut self.partitions[partition];
@@ -219,30 +214,23 @@ impl Ledger {
             (_, Some(acknowledged)) if acknowledged != id => (Check::Off, acknowledged),
             _ => return self.found(now, partition, id, offset),
         };
-        self.violate(
-            check,
-            now,
-            object(self),
-            format!("the offset held record {other} and now holds record {id}"),
-        );
+        let sentence = format!("the offset held record {other} and now holds record {id}");
+        self.raise(Violation::new(check, now, object(self), sentence), &self.subject(partition));
     }
 
     /// A consumer has found a record, which is nowhere else if its producer is idempotent.
     fn found(&mut self, now: Time, partition: PartitionId, id: RecordId, offset: Offset) {
         if let Some(before) = self.repeats(id, offset) {
             let object = format!("{} offset {offset}", self.partitions[partition].name);
-            self.violate(
-                Check::Dup,
-                now,
-                object,
-                format!("record {id} was written twice; the first copy is at offset {before}"),
-            );
+            let sentence = format!("record {id} was written twice; the first copy is at offset {before}");
+            let subject = self.partitions[partition].repetition(before, offset);
+            self.raise(Violation::new(Check::Dup, now, object, sentence), &subject);
         }
         self.entry(id).seen_at = offset;
     }
 
-    /// Whether a promise that arrives only now was broken by an election since it was sent, and with what excuse. A
-    /// promise that was broken without one is a violation.
+    /// Whether a promise that arrives only now was broken by an election since it was sent, and which waiver
+    /// allows that. Without one, it is a violation.
     fn broken_since(
         &mut self,
         now: Time,
@@ -250,7 +238,7 @@ impl Ledger {
         offset: Offset,
         promise: &Promise,
         stamp: &Stamp,
-    ) -> Option<Excuse> {
+    ) -> Option<&'static Waiver> {
         let facts = &self.partitions[partition];
         let mut since = facts.elections.partition_point(|past| past.moment <= stamp.moment);
         if promise.epoch < 0 {
@@ -264,10 +252,12 @@ impl Ledger {
             return None;
         }
         // A leader of an older epoch goes on promising until it hears of its successors: they count, too.
-        let first = if missing { 0 } else { since };
-        let excuse = facts.elections[first..].iter().rev().find_map(|past| past.excuse(offset, promise));
-        let excuse = excuse.or_else(|| facts.was_overtaken(promise.epoch).then_some(Excuse::Unclean));
-        if excuse.is_none() {
+        let first = if missing { Time::default() } else { facts.elections[since].time };
+        let subject = facts
+            .loss(offset, promise, first..)
+            .granted_if(facts.was_overtaken(promise.epoch), &UNCLEAN_ELECTION);
+        let waiver = self.waive(Check::Ack, now, &subject);
+        if waiver.is_none() {
             let object = format!("{} offset {offset}", facts.name);
             let sentence = format!(
                 "n{} acknowledged or served record {}, but no leader has it",
@@ -275,7 +265,7 @@ impl Ledger {
             );
             self.violate(Check::Ack, now, object, sentence);
         }
-        Some(excuse.unwrap_or(Excuse::Failover))
+        Some(waiver.unwrap_or(&FAILOVER))
     }
 
     /// Somebody began to lead a partition: what was promised has to be in its log.
@@ -295,7 +285,7 @@ impl Ledger {
         // Retention may have taken all of the other history that could say where the two part.
         let from = lost.map_or(from, |(offset, _)| from.min(offset));
         let (start, end) = (timeline.start(), timeline.end);
-        let past = Past { moment: self.moment, start, end, node, epoch, is_unclean, begun, lost, own_lost };
+        let past = Past { moment: self.moment, time: now, start, end, node, epoch, is_unclean, begun, lost };
         let is_gone = |offset: Offset, promise: &Promise| {
             // Where the epoch is not known, it was one of the leader before.
             let is_others = promise.epoch < 0 && offset >= parted;
@@ -308,26 +298,43 @@ impl Ledger {
             // Marks are held like records.
             (facts.deleted_to, facts.start_seen) = (0, 0);
         }
-        facts.elections.push(past.clone());
+        facts.elections.push(past);
+        self.grant_losses(now, partition, node, lost, own_lost);
         for (offset, promise) in acknowledged.into_iter().chain(seen) {
-            self.settle(now, partition, offset, promise, past.excuse(offset, &promise));
+            self.settle(now, partition, offset, promise);
         }
         if lost.is_some() {
             self.excuse_somewhere(partition);
         }
     }
 
-    /// A promise is not kept by the new leader.
-    fn settle(
+    /// Grants the waivers of an election. The most specific cause comes last, so that it is the one that is counted.
+    fn grant_losses(
         &mut self,
         now: Time,
         partition: PartitionId,
-        offset: Offset,
-        promise: Promise,
-        excuse: Option<Excuse>,
+        leader: NodeId,
+        lost: Option<(Offset, Excuse)>,
+        own_lost: Option<(Offset, Excuse)>,
     ) {
-        if let Some(excuse) = excuse {
-            return self.excuse(promise.id, offset, excuse);
+        let facts = &self.partitions[partition];
+        let nodes = self.lives.keys().copied().chain(facts.elections.iter().map(|past| past.node));
+        let others: SortedSet<NodeId> = nodes.filter(|node| *node != leader).collect();
+        let others: Vec<Scope> = others.iter().map(|node| facts.replica(*node)).collect();
+        let (own, all) = (facts.replica(leader), Scope::partition(&facts.name));
+        others.into_iter().for_each(|scope| self.grant(&FAILOVER, scope, now..=now));
+        for (scope, loss) in [(own, own_lost), (all.clone(), lost)] {
+            let Some((from, excuse)) = loss else { continue };
+            self.grant(excuse.waiver(), scope.offsets(from..), now..=now);
+            self.grant(&LOST_PRODUCER_STATE, all.clone().offsets(from..), now..);
+        }
+    }
+
+    /// A promise is not kept by the new leader.
+    fn settle(&mut self, now: Time, partition: PartitionId, offset: Offset, promise: Promise) {
+        let subject = self.partitions[partition].loss(offset, &promise, now..);
+        if let Some(waiver) = self.waive(Check::Ack, now, &subject) {
+            return self.excuse(promise.id, offset, waiver);
         }
         let object = format!("{} offset {offset}", self.partitions[partition].name);
         let what = match promise.level {
@@ -342,13 +349,16 @@ impl Ledger {
         self.violate(Check::Ack, now, object, sentence);
     }
 
-    /// A record is legally lost.
-    fn excuse(&mut self, id: RecordId, offset: Offset, excuse: Excuse) {
+    /// A record is lost, and a waiver allows it. Losses from a damaged log are not in the tally.
+    fn excuse(&mut self, id: RecordId, offset: Offset, waiver: &Waiver) {
         let sent = self.entry(id);
         sent.seen_at = -1;
         if sent.fate != Fate::Excused {
             sent.fate = Fate::Excused;
             let partition = sent.partition;
+            let Some(excuse) = Excuse::ALL.into_iter().find(|excuse| excuse.waiver() == waiver) else {
+                return;
+            };
             self.tally.add(excuse, &mut self.coverage);
             self.note_lost(partition, offset, Some(excuse));
         }

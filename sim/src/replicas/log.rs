@@ -40,7 +40,7 @@ impl Entry {
         let word = |at: usize| u32::from_be_bytes(header[at..at + 4].try_into().expect("four bytes"));
         let base = i64::from_be_bytes(header[..8].try_into().expect("eight bytes"));
         let length = word(8) as usize + 12;
-        let end = base + i64::from(word(23)) + 1;
+        let end = base.checked_add(i64::from(word(23)) + 1)?;
         Some((Self { base, end, epoch: word(12).cast_signed(), crc: word(17) }, length))
     }
 
@@ -273,7 +273,7 @@ impl ReplicaLog {
 
     /// The log was loaded with this content: all of it is synced.
     pub(super) fn load(&mut self, start: Offset, end: Offset, entries: VecDeque<Entry>) {
-        // Of others, nothing follows for this one (33701).
+        // Of others, nothing follows for this one.
         let compacted_end = core::mem::take(&mut self.compacted_end);
         let before = core::mem::take(&mut self.entries);
         // Records that were removed, here or there, are no difference.
@@ -296,11 +296,13 @@ impl ReplicaLog {
             let doubted = core::mem::replace(&mut self.lost, self.lost_before.take());
             // Below what was compacted nothing can be compared, and yet the end may be gone.
             let cut = (end < old_end).then_some(end);
-            if let Some(from) = gone.map_or(cut, |gone| Some(cut.map_or(gone, |cut| gone.min(cut)))) {
-                if start == end {
-                    // What was left of it ended below what had been deleted, and nothing of that counts.
-                    self.begun = end;
-                }
+            let from = gone.map_or(cut, |gone| Some(cut.map_or(gone, |cut| gone.min(cut))));
+            // An empty log has lost its producer state if its files were set back to before its start. That leaves no missing
+            // batch to show for it if all of them had been deleted.
+            if start == end && (from.is_some() || doubted.is_some_and(|lost| lost.to >= old_end)) {
+                self.begun = end;
+            }
+            if let Some(from) = from {
                 let cause = doubted.map_or(Cause::Power, |lost| lost.cause);
                 self.note_lost(from, doubted.map_or(old_end, |lost| lost.to.max(old_end)), cause);
             }
@@ -398,7 +400,7 @@ mod tests {
         assert_eq!(log.epoch_at(6), -1);
     }
 
-    /// Goal: a new leader is not asked for what is deleted, whatever its disk still has there (seed 4483 of clusters).
+    /// Goal: a new leader is not asked for what is deleted, whatever its disk still has there.
     #[test]
     fn a_timeline_begins_where_its_log_does() {
         let mut log = log(5);
@@ -408,6 +410,18 @@ mod tests {
         let timeline = log.timeline(5);
         assert!(timeline.contains(8, 2), "deleted");
         assert!(timeline.contains(11, 3) && !timeline.contains(11, 2) && timeline.contains(12, 4));
+    }
+
+    #[test]
+    fn a_log_that_restarts_at_its_old_end_has_begun_there_unless_it_was_synced() {
+        for (synced_end, begun) in [(4, 10), (10, 0)] {
+            let mut log = log(5);
+            log.synced_end = synced_end;
+            log.forget_before(10);
+            log.lose_power();
+            log.load(10, 10, VecDeque::new());
+            assert_eq!((log.begun, log.lost), (begun, None));
+        }
     }
 
     #[test]

@@ -232,7 +232,10 @@ impl Replicas {
             LogOp::Append { end } => log.written_end = log.written_end.max((*end).min(log.end)),
             LogOp::Sync { end } => log.synced_end = log.synced_end.max((*end).min(log.end)),
             LogOp::Close => log.synced_end = log.end,
-            LogOp::Replace { .. } => log.is_replaced = false,
+            LogOp::Replace { .. } => {
+                log.is_replaced = false;
+                truth.replacements += 1;
+            }
             _ => {}
         }
     }
@@ -313,9 +316,9 @@ impl Replicas {
     }
 
     /// A replica that does not hold what was committed, or a leader that has not committed what it holds, if there is
-    /// one. The metadata log is written to all the time.
-    pub(crate) fn lagging(&mut self) -> Option<String> {
-        self.partitions.iter_mut().find_map(|truth| {
+    /// one among the partitions that are `awaited`. The metadata log is written to all the time.
+    pub(crate) fn lagging(&mut self, awaited: impl Fn(&TopicPartition) -> bool) -> Option<String> {
+        self.partitions.iter_mut().filter(|truth| awaited(&truth.name)).find_map(|truth| {
             let leader = truth.leader().and_then(|(_, node, _)| truth.log(node));
             let waits = leader.filter(|log| log.leads.is_some() && log.end > truth.committed_end);
             if let (Some(log), false) = (waits, &*truth.name.topic == METADATA_TOPIC) {

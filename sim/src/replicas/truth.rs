@@ -97,6 +97,8 @@ pub(crate) struct Truth {
     logs: Vec<Option<ReplicaLog>>,
     /// Nodes whose replica was deleted, and up to where they held it. A leader counts them until it hears that they are none any more.
     released: SortedMap<NodeId, Offset>,
+    /// How often compaction has begun or ended to replace segments, on any replica.
+    pub(crate) replacements: u64,
     /// Whose replicas count for what is committed; all, if `None`.
     pub(crate) electorate: Option<Electorate>,
 }
@@ -120,6 +122,7 @@ impl Truth {
             fallen: SortedMap::new(),
             logs: Vec::new(),
             released: SortedMap::new(),
+            replacements: 0,
             electorate: None,
         }
     }
@@ -159,6 +162,11 @@ impl Truth {
         }
     }
 
+    /// Whether a node has a replica, or had one.
+    pub(crate) fn was_on(&self, node: NodeId) -> bool {
+        self.log(node).is_some() || self.released.contains_key(&node)
+    }
+
     /// Whether one replica may be the only one that counts: nothing was ever committed, or a leader has legally lacked some of it.
     pub(crate) fn may_depend_on_one_copy(&self) -> bool {
         self.committed_end == 0 || self.lost_in >= 0
@@ -182,6 +190,7 @@ impl Truth {
     /// A replica is compacted up to `end`: from now on others may have batches there that it has not, or more in them.
     pub(super) fn on_compacted(&mut self, end: Offset) {
         self.compacted_end = self.compacted_end.max(end);
+        self.replacements += 1;
     }
 
     /// A follower was told who leads.
@@ -445,7 +454,7 @@ impl Truth {
         difference.or_else(|| {
             // It may part from what was committed before its end, if nothing is left of that to compare it with.
             let offset = self.log(node).map_or(end, |log| log.compared.max(log.start).min(end));
-            // All of that may be deleted elsewhere. Its offsets are given out all the same (67382).
+            // All of that may be deleted elsewhere. Its offsets are given out all the same.
             let sentence = format!(
                 "the log of n{node} ends at offset {end}, but all offsets below {} were committed",
                 self.committed_end
@@ -598,7 +607,7 @@ mod tests {
         truth.commit(1, 10).expect("what is left of it is the same");
     }
 
-    /// Goal: a leader may count a replica that was taken from the partition, for what that one held (seed 21299).
+    /// Goal: a leader may count a replica that was taken from the partition, for what that one held.
     #[test]
     fn who_is_taken_from_a_partition_held_what_it_held() {
         let mut truth = truth();

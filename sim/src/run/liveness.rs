@@ -7,7 +7,7 @@
 use klamm_core::types::{BrokerId, TopicPartition};
 
 use super::phases::{demand, wait_for_ready};
-use crate::checkers::{Check, Violation};
+use crate::checkers::Violation;
 use crate::clients::decider::Decider;
 use crate::clients::prober::{Prober, ProberConfig};
 use crate::clients::producer::{Producer, ProducerConfig};
@@ -17,7 +17,9 @@ use crate::faults::Rest;
 use crate::ledger::PartitionId;
 use crate::network::NodeId;
 use crate::random::Stream;
+use crate::replicas::Replicas;
 use crate::swarm::Plan;
+use crate::waivers::{CHANGED_VOTERS, LOST_QUORUM, Scope, Subject};
 use crate::world::{Machine, World};
 
 /// How often it is looked whether replicas agree.
@@ -47,15 +49,24 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
         },
     );
     let served = served.and_then(|()| serve(world, plan, &core));
-    if let Err(violation) = served {
-        let is_overtaken = world.replicas.voters_without(|node| core.contains(&node)).is_some();
-        if violation.check != Check::Live || !is_overtaken {
-            return Err(violation);
+    match served {
+        Err(violation)
+            if world
+                .ledger
+                .waive(violation.check, violation.time, &core_subject(&world.replicas, &core))
+                .is_some() =>
+        {
+            world.hit(Point::CoreOvertaken);
+            Ok(())
         }
-        // Somebody's wish from before was executed meanwhile, and others vote now than when the core was chosen.
-        world.hit(Point::CoreOvertaken);
+        served => served,
     }
-    Ok(())
+}
+
+/// The subject of a violation by the healed nodes. An earlier request may have changed the voters since they were chosen.
+pub(crate) fn core_subject(replicas: &Replicas, core: &[NodeId]) -> Subject {
+    let is_overtaken = replicas.voters_without(|node| core.contains(&node)).is_some();
+    Subject::default().granted_if(is_overtaken, &CHANGED_VOTERS)
 }
 
 /// A majority of the voters, at least one broker, and whoever else is drawn. Where the voters change, it is a majority of
@@ -90,7 +101,7 @@ fn draw_core(world: &World, plan: &Plan, random: &mut Stream) -> Vec<NodeId> {
 
 /// Partitions that nobody may lead, and in which nothing was ever committed: there were never enough replicas in sync for that, and
 /// the only one was on the damaged disk. Or the damaged one has led with a legal loss, and the others have given up their logs for
-/// its own (3001908). They wait for an operator. Anywhere else another replica has what was committed, and leads.
+/// its own. They wait for an operator. Anywhere else another replica has what was committed, and leads.
 fn undecided(world: &World) -> Vec<TopicPartition> {
     let Some(image) = world.newest_image().filter(|_| world.faults.victim.is_some()) else {
         return Vec::new();
@@ -127,7 +138,7 @@ pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result
 fn servable(world: &World, core: &[NodeId]) -> Vec<PartitionId> {
     let newest = world.newest_image();
     let undecided = undecided(world);
-    // A replica may be elsewhere that never had a log (91150).
+    // A replica may be elsewhere that never had a log.
     let is_elsewhere = |truth: &crate::replicas::Truth| {
         let topic = newest.and_then(|image| image.topic(&truth.name.topic));
         let state = topic.and_then(|topic| topic.partitions.get(&truth.name.partition));
@@ -231,10 +242,9 @@ fn demand_client(world: &mut World, what: &str, client: usize) -> Result<(), Vio
     )
 }
 
-/// Whether so many disks were replaced that the voters who are left are no majority: an operator's mishap, after which
-/// nobody has to serve.
-pub(super) fn is_quorum_lost(world: &World) -> bool {
-    world.replicas.voters_without(|_| true).is_some()
+/// The subject of a violation by the healed cluster. An operator may have replaced the disks of too many voters.
+pub(crate) fn quorum_subject(replicas: &Replicas) -> Subject {
+    Subject::default().granted_if(replicas.voters_without(|_| true).is_some(), &LOST_QUORUM)
 }
 
 /// Voters are found where the others look for them.
@@ -267,5 +277,9 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
 /// Every replica holds what was committed.
 pub(super) fn replicas_agree(world: &mut World) -> Result<(), Violation> {
     wait_for_ready(world)?;
-    demand_all(world, "the replicas to catch up", |world| world.replicas.lagging())
+    demand_all(world, "the replicas to catch up", |world| {
+        // A damaged log may never catch up. Waiting for it would keep the audit from the other partitions.
+        let ledger = &world.ledger;
+        world.replicas.lagging(|name| !ledger.is_damaged(Scope::partition(name)))
+    })
 }

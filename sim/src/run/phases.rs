@@ -4,7 +4,7 @@ use klamm_core::edge::Input;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicIdPartition;
 
-use super::liveness;
+use super::{damage, liveness};
 use crate::checkers::copies::{self, Copy};
 use crate::checkers::figures;
 use crate::checkers::{Check, Violation, check_all};
@@ -15,6 +15,7 @@ use crate::ledger::PartitionId;
 use crate::network::NodeId;
 use crate::replicas::ReplicaLog;
 use crate::swarm::Plan;
+use crate::waivers::{SLOW_READER, Subject};
 use crate::world::World;
 
 /// What a share group may take longer for each record that it has to decide on: a decision is a replicated write, and there may be
@@ -56,9 +57,8 @@ pub(super) fn play(world: &mut World, plan: &Plan) -> Result<(), Violation> {
     world.unleash_wanted(plan.luck, &plan.wanted, plan.chaos_ends());
     world.begin_additions(plan.luck);
     go(world, plan.chaos_ends())?;
-    if world.ledger.damaged {
-        world.heal();
-        return after_damage(world, plan);
+    if damage::may_prevent_progress(world) {
+        return damage::finish(world, plan);
     }
     liveness::serve_from_core(world, plan)?;
     finish(world, plan.luck, &plan.brokers(), |_| Ok(())).map(drop)
@@ -75,7 +75,12 @@ pub(crate) fn finish(
     world.heal();
     let rested = liveness::decide(world, seed, brokers).and_then(|()| come_to_rest(world));
     match rested {
-        Err(violation) if violation.check == Check::Live && liveness::is_quorum_lost(world) => {
+        Err(violation)
+            if world
+                .ledger
+                .waive(violation.check, violation.time, &liveness::quorum_subject(&world.replicas))
+                .is_some() =>
+        {
             world.hit(Point::QuorumLost);
             return Ok(None);
         }
@@ -103,7 +108,7 @@ pub(crate) fn finish(
 }
 
 /// Runs until `end`, unless a promise is broken.
-fn go(world: &mut World, end: Time) -> Result<(), Violation> {
+pub(super) fn go(world: &mut World, end: Time) -> Result<(), Violation> {
     world.run_until(end, |world| has_too_many_events(world));
     match world.violation() {
         Some(violation) => Err(violation.clone()),
@@ -172,9 +177,14 @@ fn come_to_rest(world: &mut World) -> Result<(), Violation> {
     let records = |partition: &PartitionId| ledger.partitions[*partition].acknowledged.len() as u64;
     let decisions: u64 = shared.map(records).sum();
     let processed: u64 = ledger.processed.iter().map(records).sum();
+    let work_ms = if damage::may_prevent_progress(world) {
+        0
+    } else {
+        DECISION_MS * decisions + PROCESSING_MS * processed
+    };
     demand_within(
         world,
-        world.patience_ms + DECISION_MS * decisions + PROCESSING_MS * processed,
+        world.patience_ms + work_ms,
         "the clients to finish",
         |world| world.clients().all(|client| client.is_done()),
         |world| {
@@ -187,7 +197,7 @@ fn come_to_rest(world: &mut World) -> Result<(), Violation> {
     liveness::replicas_agree(world)
 }
 
-fn add_auditor(world: &mut World, (seed, number): (u64, u64), brokers: &[NodeId]) -> usize {
+pub(super) fn add_auditor(world: &mut World, (seed, number): (u64, u64), brokers: &[NodeId]) -> usize {
     let partitions = world.ledger.partitions.len();
     let auditor = Auditor::new(seed, world.now(), number, brokers, partitions);
     world.add_client(Box::new(auditor))
@@ -228,17 +238,32 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
 
 /// Reads everything back, and holds it against what was promised.
 ///
-/// A reading takes time. If that is longer than `delete.retention.ms`, it may meet a value and miss the tombstone behind it, as
-/// Kafka's consumers may. What compaction has really got wrong is still there in a second reading.
+/// An audit takes time. If a partition is compacted meanwhile, it may read a value and miss the tombstone behind it, as Kafka's
+/// consumers may. A real error of compaction is still there in a second audit, which has no such waiver.
 fn read_back(world: &mut World, name: (u64, u64), brokers: &[NodeId]) -> Result<Audit, Violation> {
+    let before = compactions(world);
     let first = audit(world, name, brokers)?;
-    match judge(world, &first) {
-        Err(violation) if violation.check == Check::Ret => {
-            let second = audit(world, name, brokers)?;
-            judge(world, &second).map(|()| second)
-        }
-        result => result.map(|()| first),
-    }
+    let Err(violation) = judge(world, &first) else { return Ok(first) };
+    let subject = reading_subject(&violation, &before, &compactions(world));
+    world.ledger.unless_waived(violation, &subject).map_or(Ok(()), Err)?;
+    let second = audit(world, name, brokers)?;
+    judge(world, &second).map(|()| second)
+}
+
+/// For each partition of the workload, by name: how often its segments were replaced, and its leader.
+pub(crate) type Compactions = SortedMap<String, (u64, Option<NodeId>)>;
+
+fn compactions(world: &World) -> Compactions {
+    let workload = world.replicas.partitions().iter().filter(|truth| truth.workload.is_some());
+    workload
+        .map(|truth| (truth.name.to_string(), (truth.replacements, truth.leader().map(|(_, node, _)| node))))
+        .collect()
+}
+
+/// The subject of a violation that an audit has found, whose object starts with the name of its partition.
+pub(crate) fn reading_subject(violation: &Violation, before: &Compactions, after: &Compactions) -> Subject {
+    let name = violation.object.split(' ').next().unwrap_or_default().to_owned();
+    Subject::default().granted_if(before.get(&name) != after.get(&name), &SLOW_READER)
 }
 
 /// Reads everything back through the protocol.
@@ -276,8 +301,8 @@ fn judge_copies(world: &World) -> Result<(), Violation> {
     let workload = world.replicas.partitions().iter().filter_map(|truth| Some((truth, truth.workload?)));
     for (truth, partition) in workload.filter(|(_, it)| world.ledger.partitions[*it].is_compacted) {
         let name = truth.name.to_string();
-        // One that has just got its last records may still be writing them (small world 44243), and files that are being replaced are
-        // not all there (27563). A move that was asked for long ago may have begun a new copy just now (2001243).
+        // A replica may still be writing its last records, or replacing its files. A reassignment that was requested long ago may
+        // have begun a new replica just now.
         let is_whole = |log: &ReplicaLog| {
             log.opened && log.written_end == log.end && log.end >= truth.committed_end && !log.is_replaced
         };
@@ -289,21 +314,4 @@ fn judge_copies(world: &World) -> Result<(), Violation> {
         }
     }
     Ok(())
-}
-
-/// With the only copy damaged, nothing has to be there; what is served has to be right, and nothing panics.
-fn after_damage(world: &mut World, plan: &Plan) -> Result<(), Violation> {
-    let end = world.now().after_ms(5_000);
-    go(world, end)?;
-    if world.machines.iter().any(|machine| machine.is_ready()) {
-        let auditor = add_auditor(world, (plan.luck, 0), &plan.brokers());
-        let end = world.now().after_ms(20_000);
-        world.run_until(end, |world| {
-            has_too_many_events(world) || world.clients().nth(auditor).is_some_and(|client| client.is_done())
-        });
-    }
-    match world.violation() {
-        Some(violation) => Err(violation.clone()),
-        None => Ok(()),
-    }
 }

@@ -3,6 +3,8 @@
 use core::cell::RefCell;
 use core::ops::RangeBounds;
 
+use klamm_core::types::TopicPartition;
+
 use super::scope::Span;
 use super::{DAMAGED_LOG, DAMAGED_METADATA, Resource, Scope, Subject, Waiver, WaiverCounts};
 use crate::checkers::{Check, Violation};
@@ -41,6 +43,31 @@ impl Ledger {
         is_recorded
     }
 
+    /// Raises a violation whose object is a partition. Only damage dismisses it.
+    pub(crate) fn raise_in(
+        &mut self,
+        check: Check,
+        now: Time,
+        name: &TopicPartition,
+        sentence: impl Into<String>,
+    ) {
+        self.raise(
+            Violation::new(check, now, name.to_string(), sentence),
+            &Subject::of(Scope::partition(name)),
+        );
+    }
+
+    /// Raises a violation in the metadata. Only damage dismisses it.
+    pub(crate) fn raise_in_metadata(
+        &mut self,
+        check: Check,
+        now: Time,
+        object: impl Into<String>,
+        sentence: impl Into<String>,
+    ) {
+        self.raise(Violation::new(check, now, object, sentence), &Subject::of(Scope::metadata()));
+    }
+
     /// Returns the violation, unless a waiver dismisses it. For checkers that return their findings.
     #[must_use]
     pub fn unless_waived(&self, violation: Violation, subject: &Subject) -> Option<Violation> {
@@ -54,8 +81,8 @@ impl Ledger {
         Some(waiver)
     }
 
-    /// The waiver that would dismiss such a violation; nothing is counted. Damage explains the least, so it comes last. Among
-    /// other grants, the latest comes first.
+    /// The waiver that would dismiss such a violation; nothing is counted. The latest grant comes first. Damage comes before
+    /// a cause in the observation itself, because it can make a leader look deposed, for example.
     pub(crate) fn waiver_for(&self, check: Check, now: Time, subject: &Subject) -> Option<&'static Waiver> {
         let now = Span::of_time(&(now..=now));
         let covers = |grant: &Grant| {
@@ -73,8 +100,8 @@ impl Ledger {
             grants.find(|grant| applies(grant.waiver) && covers(grant)).map(|grant| grant.waiver)
         };
         latest_of(&subject.waivers)
-            .or_else(|| subject.granted.iter().copied().find(|waiver| waiver.checks.contains(&check)))
             .or_else(|| latest_of(&IMPLIED))
+            .or_else(|| subject.granted.iter().copied().find(|waiver| waiver.checks.contains(&check)))
     }
 
     /// Whether a cause that has touched one resource affects the subject.

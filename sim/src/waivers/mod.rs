@@ -43,13 +43,25 @@
 mod counts;
 mod damage;
 mod grants;
+mod late;
+mod loss;
+mod protocol;
 mod scope;
 #[cfg(test)]
 mod tests;
 
 pub use counts::WaiverCounts;
-pub use damage::{DAMAGED_LOG, DAMAGED_METADATA};
+pub use damage::{DAMAGED_DISK, DAMAGED_LOG, DAMAGED_METADATA, MISDIRECTED_WRITE};
 pub(crate) use grants::Grants;
+pub use late::{ABANDONED_BATCH, LATE_COMMIT, LATE_MARKER, LATE_TOPIC_CREATION};
+pub use loss::{
+    DAMAGED_COPIES, DISK_LOSS, FAILOVER, LOST_GROUP_STATE, LOST_PRODUCER_STATE, LOST_SHARE_STATE,
+    LOST_SUCCESSOR, LOST_TRANSACTION_STATE, POWER_LOSS, UNCLEAN_ELECTION,
+};
+pub use protocol::{
+    CHANGED_VOTERS, DEPOSED_LEADER, EXPIRED_OFFSET, FORGOTTEN_PRODUCER, LOST_DELIVERIES, LOST_QUORUM,
+    RECREATED_GROUP, SLOW_READER,
+};
 pub use scope::{Resource, Scope, Subject};
 
 use crate::checkers::Check;
@@ -69,7 +81,10 @@ pub struct Waiver {
 
 /// The waivers of each file.
 const TABLES: &[&[&Waiver]] = &[
-    // Disks.
+    // Data loss, protocols and disks.
+    loss::ALL,
+    late::ALL,
+    protocol::ALL,
     damage::ALL,
     // Authentication and authorization.
 

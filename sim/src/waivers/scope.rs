@@ -21,6 +21,8 @@ pub enum Resource {
     Topic(Str),
     /// A partition.
     Partition(TopicPartition),
+    /// What one replica of a partition has acknowledged alone, with `acks=1`.
+    Replica(TopicPartition, NodeId),
     /// A group. As a subject, it depends on its partition of `__consumer_offsets`.
     Group(Str),
     /// A transactional id. As a subject, it depends on its partition of `__transaction_state`.

@@ -1,17 +1,18 @@
 //! Claims about the mechanism, and about the table of waivers in the contract.
 
-use klamm_core::types::{OFFSETS_TOPIC, TRANSACTION_TOPIC, TopicPartition};
+mod groups;
+mod records;
+mod scene;
 
+use klamm_core::types::{OFFSETS_TOPIC, TRANSACTION_TOPIC};
+
+use self::scene::name;
 use super::*;
 use crate::checkers::Violation;
 use crate::clock::Time;
 use crate::ledger::Ledger;
 
 const EXAMPLE: Waiver = Waiver { name: "example", checks: &[Check::Ack], contract: "" };
-
-fn name(topic: &str, partition: i32) -> TopicPartition {
-    TopicPartition { topic: topic.into(), partition }
-}
 
 #[test]
 fn a_grant_covers_only_its_checks_resource_offsets_and_time() {

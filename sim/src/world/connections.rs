@@ -267,9 +267,7 @@ impl World {
             consumers::doubt(&mut self.ledger, group, instance.unwrap_or(member));
         }
         if let Body::WriteTxnMarkers(request) = &request.body {
-            let producers = request.markers.iter().map(|marker| (marker.producer_id, marker.producer_epoch));
-            let now = self.now();
-            self.ledger.ghost_markers.extend(producers.map(|producer| (now, producer)));
+            self.ledger.late_markers_arrived(self.now(), request);
         }
     }
 }

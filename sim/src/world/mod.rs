@@ -8,6 +8,7 @@ pub(crate) mod address;
 mod by_hand;
 mod clients;
 mod connections;
+mod damage;
 mod logins;
 mod machine;
 mod nodes;

@@ -10,12 +10,12 @@ use klamm_core::job::Job;
 use klamm_core::node::Node;
 use klamm_core::types::{METADATA_TOPIC, OFFSETS_TOPIC};
 use klamm_wire::Uuid;
-use klamm_wire::messages::Response;
+use klamm_wire::messages::{Request, Response};
 
 use super::machine::Process;
 use super::observe::proposed_by;
 use super::{Event, World};
-use crate::checkers::{Check, share_state};
+use crate::checkers::{Check, Violation, share_state};
 use crate::clock::Time;
 use crate::coverage::Point;
 use crate::disk::StepToken;
@@ -24,6 +24,7 @@ use crate::film::Life;
 use crate::network::{Direction, Host, NodeId, Packet, Stamp};
 use crate::panics;
 use crate::trace::Detail;
+use crate::waivers::{DAMAGED_DISK, Scope, Subject};
 
 /// A node that is woken more often within a millisecond, and does nothing, does not let time go on.
 const IDLE_WAKES_MAX: u32 = 1_000;
@@ -125,6 +126,9 @@ impl World {
         match &input {
             Input::Request(id, request) => {
                 process.outstanding.asked(time, *id, request.header.correlation_id);
+                if let Request::OffsetCommit(commit) = &request.body {
+                    self.ledger.commit_arrived(time, commit);
+                }
                 if checks_causes {
                     share_state::asked(&mut self.ledger, *id, request);
                 }
@@ -222,6 +226,7 @@ impl World {
         self.push_due(index, due);
         let astray = self.machines[index].disk.take_astray();
         astray.into_iter().for_each(|data| self.ledger.gone_astray(data));
+        self.note_damaged_files(index);
         if let Some((op, result)) = answer {
             if result.is_ok() {
                 self.replicas.on_done(index, &op);
@@ -245,7 +250,7 @@ impl World {
         }
     }
 
-    pub(super) fn perform(&mut self, index: NodeId, effect: Effect) {
+    pub(crate) fn perform(&mut self, index: NodeId, effect: Effect) {
         let now = self.now();
         self.hash.feed(&effect);
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
@@ -258,8 +263,8 @@ impl World {
                 }
                 self.tape_batches(&op);
                 let wrong = self.replicas.on_submitted(index, &op, &self.ledger);
-                if let Some(sentence) = wrong.filter(|_| !self.ledger.damaged) {
-                    self.ledger.violate(Check::Meta, now, METADATA_TOPIC, sentence);
+                if let Some(sentence) = wrong {
+                    self.ledger.raise_in_metadata(Check::Meta, now, METADATA_TOPIC, sentence);
                 }
                 self.note_disk_asked(index, &op);
                 let mut due = core::mem::take(&mut self.due);
@@ -319,10 +324,15 @@ impl World {
             Reason::Refused(sentence) => {
                 self.hit(Point::Refused);
                 self.machines[index].refusals += 1;
-                if !self.ledger.damaged {
-                    let object = format!("node {index}");
-                    self.ledger.violate(Check::Crash, now, object, format!("refuses to start: {sentence}"));
-                }
+                let violation = Violation::new(
+                    Check::Crash,
+                    now,
+                    format!("node {index}"),
+                    format!("refuses to start: {sentence}"),
+                );
+                let subject =
+                    Subject::of(Scope::node(index)).and(Scope::metadata()).waivable_by(&DAMAGED_DISK);
+                self.ledger.raise(violation, &subject);
             }
         }
         if *reason != Reason::Shutdown {

@@ -9,7 +9,7 @@ use klamm_wire::Uuid;
 use klamm_wire::messages::{ProduceResponse, Request};
 
 use super::World;
-use crate::checkers::{Check, cleaning, scrubs};
+use crate::checkers::{Check, Violation, cleaning, scrubs};
 use crate::coverage::Point;
 use crate::describe;
 use crate::film::Life;
@@ -17,6 +17,7 @@ use crate::ledger::{Election, Excuse, Loss};
 use crate::network::NodeId;
 use crate::replicas::{Cause, Difference, LogId, Truth};
 use crate::trace::ReplicaState;
+use crate::waivers::{Scope, Subject};
 use crate::world::address::CONTROLLER_LISTENER;
 
 impl World {
@@ -45,9 +46,7 @@ impl World {
                 self.ledger.violate(Check::Auth, now, format!("node {index}"), sentence);
             }
         }
-        if !self.ledger.damaged {
-            self.watch_replica(index, event);
-        }
+        self.watch_replica(index, event);
         scrubs::observe(self, index, event);
         if let Observation::LogDirFailed { dir, .. } = event {
             self.on_directory_failed(index, *dir);
@@ -125,6 +124,7 @@ impl World {
                 let dir = self.replicas.log_named(node, partition).map_or(0, |log| log.dir);
                 let segments = self.machines[node].disk.segments(dir, &name);
                 self.replicas.on_loaded(node, partition, bounds, segments);
+                self.note_log_start(partition, *log_start_offset);
                 self.check_cleaning(node, partition, |truth| cleaning::cut_below_compaction(truth, node));
             }
             Observation::LogTruncated { partition, to, .. } => {
@@ -137,6 +137,7 @@ impl World {
                     });
                 }
                 self.replicas.on_start_moved(node, partition, *log_start_offset);
+                self.note_log_start(partition, *log_start_offset);
             }
             Observation::LeaderElected { partition, leader_epoch, high_watermark } => {
                 if let Some(index) = self.replicas.named(node, partition) {
@@ -173,7 +174,12 @@ impl World {
                         "broker {leader} became leader in epoch {leader_epoch} although it was neither in the ISR nor eligible; the \
                          topic has unclean elections disabled"
                     );
-                    return self.ledger.violate(Check::Ldr, self.now(), partition.to_string(), sentence);
+                    return self.ledger.raise_in_metadata(
+                        Check::Ldr,
+                        self.now(),
+                        partition.to_string(),
+                        sentence,
+                    );
                 }
                 if let Some(leader) = self.broker(*leader) {
                     self.hit(Point::UncleanElection);
@@ -226,6 +232,13 @@ impl World {
         }
     }
 
+    fn note_log_start(&mut self, name: &TopicPartition, start: Offset) {
+        if let Some(partition) = self.ledger.find_partition(name) {
+            let facts = &mut self.ledger.partitions[partition];
+            facts.start_reached = facts.start_reached.max(start);
+        }
+    }
+
     /// Asks one of the checks of [`cleaning`] about the replica on a node.
     fn check_cleaning(
         &mut self,
@@ -235,7 +248,7 @@ impl World {
     ) {
         let Some(index) = self.replicas.named(node, name).filter(|_| self.checks_causes()) else { return };
         if let Some(sentence) = check(self.replicas.partition(index)) {
-            self.ledger.violate(Check::Ret, self.now(), name.to_string(), sentence);
+            self.ledger.raise_in(Check::Ret, self.now(), name, sentence);
         }
     }
 
@@ -253,7 +266,7 @@ impl World {
         if fenced.is_some_and(|fenced| fenced.contains(&replica)) {
             let sentence =
                 format!("n{controller} added the fenced broker n{node} to the ISR in epoch {epoch}");
-            return self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Meta, self.now(), name, sentence);
         }
         let proposed =
             self.machines[controller].process.as_ref().map_or(&[][..], |process| &process.proposed);
@@ -262,7 +275,7 @@ impl World {
             let sentence = format!(
                 "n{node} was added to the ISR in epoch {epoch} with a stale broker epoch; its current one is {broker_epoch}"
             );
-            return self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Meta, self.now(), name, sentence);
         }
         let known = self.machines[node].process.as_ref().and_then(|process| process.broker_epoch);
         if known != Some(broker_epoch) {
@@ -274,13 +287,13 @@ impl World {
                 "n{node} was added to the ISR in epoch {epoch} without all committed records; {}",
                 difference.sentence
             );
-            return self.ledger.violate(Check::Div, self.now(), name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Div, self.now(), name, sentence);
         }
         if self.is_unseen(name, epoch, node) {
             let sentence = format!(
                 "n{node} was added to the ISR in epoch {epoch}, but has not fetched from the leader since it restarted"
             );
-            self.ledger.violate(Check::Meta, self.now(), name.to_string(), sentence);
+            self.ledger.raise_in(Check::Meta, self.now(), name, sentence);
         }
     }
 
@@ -329,7 +342,7 @@ impl World {
         (log.leads, log.epoch) = (Some(epoch), epoch);
         let newest = truth.leader();
         if let Err(sentence) = truth.elect(epoch, node, life, is_metadata) {
-            return self.ledger.violate(Check::Ldr, now, name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Ldr, now, &name, sentence);
         }
         if newest.is_some_and(|(newest, ..)| epoch < newest) {
             // It has not heard of its successors yet.
@@ -376,7 +389,7 @@ impl World {
         };
         if let Err(difference) = committed {
             // What its own past says is committed, is from now on.
-            return self.ledger.violate(Check::Div, now, name.to_string(), difference.sentence);
+            return self.ledger.raise_in(Check::Div, now, &name, difference.sentence);
         }
         let timeline = truth.timeline(node, epoch);
         let policy = truth.terms.policy;
@@ -409,18 +422,25 @@ impl World {
         let truth = self.replicas.partition(index);
         let copies = truth.copies_of(missing.offset);
         let losers = copies.lost_by.len();
-        if truth.is_unclean(epoch, node) {
-            return Some((missing.offset, Excuse::Unclean));
-        }
         let is_unseen = truth.log(node).is_some_and(|log| log.has_lost_unseen(missing.offset));
-        if is_unseen || copies.damaged >= truth.terms.min_isr || truth.was_brought_back(missing.offset) {
-            return Some((missing.offset, Excuse::Damage));
-        }
         // Whoever elects the last known leader cannot tell who has lost something from who has only crashed.
         let may_have_lost =
             if truth.is_last_known(epoch, node) { truth.fallen_since(missing.offset) } else { losers };
-        if truth.terms.policy == FlushPolicy::Written && may_have_lost.max(losers) >= truth.terms.min_isr {
-            return Some((missing.offset, Excuse::Power));
+        let excuse = if truth.is_unclean(epoch, node) {
+            Some(Excuse::Unclean)
+        } else if is_unseen || copies.damaged >= truth.terms.min_isr || truth.was_brought_back(missing.offset)
+        {
+            Some(Excuse::Damage)
+        } else if truth.terms.policy == FlushPolicy::Written
+            && may_have_lost.max(losers) >= truth.terms.min_isr
+        {
+            Some(Excuse::Power)
+        } else {
+            None
+        };
+        let scope = Scope::partition(&truth.name).offsets(missing.offset..);
+        if let Some(excuse) = excuse {
+            self.ledger.grant(excuse.waiver(), scope.clone(), now..=now);
         }
         let name = truth.name.to_string();
         let check = if name.starts_with(METADATA_TOPIC) { Check::Meta } else { Check::Ack };
@@ -429,8 +449,8 @@ impl World {
             missing.sentence,
             truth.terms.min_isr.saturating_sub(1)
         );
-        self.ledger.violate(check, now, name, sentence);
-        None
+        self.ledger.raise(Violation::new(check, now, name, sentence), &Subject::of(scope).waivable_by_loss());
+        excuse.map(|excuse| (missing.offset, excuse))
     }
 
     /// A replica believes that more is committed: it must be the same everywhere, and on enough replicas.
@@ -453,7 +473,7 @@ impl World {
             let sentence = format!(
                 "follower n{node} advanced its high watermark to {offset}, but leaders committed only up to {before}"
             );
-            return self.ledger.violate(Check::Div, now, name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Div, now, &name, sentence);
         }
         if let Some(epoch) = log.leads.filter(|_| offset > before && &*name.topic == METADATA_TOPIC)
             && log.epoch_at(offset - 1) != epoch
@@ -463,10 +483,10 @@ impl World {
                  does not commit the records of an earlier leader",
                 log.epoch_at(offset - 1)
             );
-            return self.ledger.violate(Check::Meta, now, name.to_string(), sentence);
+            return self.ledger.raise_in(Check::Meta, now, &name, sentence);
         }
         if let Err(difference) = truth.commit(node, offset) {
-            return self.ledger.violate(Check::Div, now, name.to_string(), difference.sentence);
+            return self.ledger.raise_in(Check::Div, now, &name, difference.sentence);
         }
         if offset > before {
             if &*name.topic != METADATA_TOPIC {
@@ -488,7 +508,7 @@ impl World {
                     "n{node} advanced the high watermark to {offset}, but {replicas} {held} offset {} ({needed} required)",
                     offset - 1
                 );
-                self.ledger.violate(Check::Ack, now, name.to_string(), sentence);
+                self.ledger.raise_in(Check::Ack, now, &name, sentence);
             }
         }
     }

@@ -17,7 +17,7 @@ fn two_machines(encode: bool) -> World {
     let network = NetworkConfig { latency: (10_000, 1_000_000), per_kib: 100, encode };
     let mut world = World::new(7, network);
     // Clusters that have nothing to do with each other do not agree.
-    world.ledger.damaged = true;
+    world.ledger.damage();
     for node in 0..2 {
         let config = Config {
             node_id: i32::try_from(node).expect("small") + 1,
