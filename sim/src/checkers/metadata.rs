@@ -4,24 +4,29 @@ use super::{Check, Violation};
 use crate::clients::auditor::Audit;
 use crate::describe::plain;
 use crate::ledger::{Existence, Ledger};
+use crate::waivers::{LATE_TOPIC_CREATION, Scope, Subject};
 
 /// Whether what a broker says differs from what was confirmed: it is wrong, or behind.
 pub(crate) fn contradicts(ledger: &Ledger, audit: &Audit) -> bool {
-    let mut found = Vec::new();
-    check(ledger, audit, &mut found);
-    !found.is_empty() || audit.topics.keys().any(|name| !ledger.topics.contains_key(name))
+    let stands = |(violation, subject): &(Violation, Subject)| {
+        ledger.waiver_for(violation.check, ledger.expiry.now, subject).is_none()
+    };
+    differences(ledger, audit).iter().any(stands)
+        || audit.topics.keys().any(|name| !ledger.topics.contains_key(name))
 }
 
 /// Compares confirmed changes with what the last reader was told.
 pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
-    if ledger.damaged {
-        return;
-    }
+    let differences = differences(ledger, audit).into_iter();
+    found.extend(differences.filter_map(|(violation, subject)| ledger.unless_waived(violation, &subject)));
+}
+
+fn differences(ledger: &Ledger, audit: &Audit) -> Vec<(Violation, Subject)> {
+    let mut found = Vec::new();
     for (name, facts) in &ledger.topics {
         let there = audit.topics.get(name);
         let sentence = match (facts.existence, there) {
             (Existence::There, None) => "its creation was confirmed, but it does not exist".to_owned(),
-            (Existence::Gone, Some(_)) if facts.creation_given_up => continue,
             (Existence::Gone, Some(_)) => "its deletion was confirmed, but it still exists".to_owned(),
             (Existence::There, Some((id, _))) if facts.id.is_some_and(|told| told != *id) => {
                 format!("its id changed from {} to {id}", plain(&facts.id))
@@ -34,6 +39,10 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
             }
             _ => continue,
         };
-        found.push(Violation::new(Check::Meta, audit.time, format!("topic {name}"), sentence));
+        let is_new = facts.existence == Existence::Gone && facts.id != there.map(|(id, _)| *id);
+        let subject = Subject::of(Scope::metadata())
+            .granted_if(is_new && facts.creation_given_up, &LATE_TOPIC_CREATION);
+        found.push((Violation::new(Check::Meta, audit.time, format!("topic {name}"), sentence), subject));
     }
+    found
 }

@@ -10,6 +10,7 @@ use super::{Check, Violation, record_id};
 use crate::clients::auditor::{Audit, AuditedLog};
 use crate::clients::record::RecordId;
 use crate::ledger::{Fate, Ledger, PartitionFacts, PartitionId};
+use crate::waivers::LOST_SUCCESSOR;
 
 /// Looks at every promise that a compacted log does not hold.
 pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
@@ -44,21 +45,20 @@ pub(super) fn check_log(
             // What is older than that may still be there: a follower that copies a compacted log has its own older part.
             continue;
         }
-        if successors.was_lost(key, log) {
-            continue;
-        }
-        if let Some(older) = there.first().filter(|other| *other < offset) {
+        let finding = if let Some(older) = there.first().filter(|other| *other < offset) {
             let what = if id.is_tombstone() { "deleted the key" } else { "has replaced it" };
-            return Some((
+            (
                 *older,
                 format!("is still in the log, but record {id}, which {what} at offset {offset}, was removed"),
-            ));
-        }
-        if !id.is_tombstone() && !successors.may_have_deleted(key, *offset) {
-            return Some((
-                *offset,
-                format!("record {id} was the latest record of its key, but compaction removed it"),
-            ));
+            )
+        } else if !id.is_tombstone() && !successors.may_have_deleted(key, *offset) {
+            (*offset, format!("record {id} was the latest record of its key, but compaction removed it"))
+        } else {
+            continue;
+        };
+        let subject = ledger.subject(partition).granted_if(successors.was_lost(key, log), &LOST_SUCCESSOR);
+        if ledger.waive(Check::Ret, ledger.expiry.now, &subject).is_none() {
+            return Some(finding);
         }
     }
     None

@@ -12,6 +12,7 @@ use crate::faults::{Decision, TABLE};
 use crate::film::{key_of, words};
 use crate::ledger::{Fate, Sent, Told};
 use crate::network::{ClientId, Direction, Host, NodeId, Packet};
+use crate::waivers::Scope;
 use crate::world::World;
 
 fn maybe(number: Option<i64>) -> Datum {
@@ -349,6 +350,11 @@ impl World {
         };
         match sent.fate {
             Fate::Excused => Some("lost"),
+            Fate::Acknowledged(_) | Fate::AcknowledgedSomewhere
+                if self.ledger.is_damaged(Scope::partition(&facts.name)) =>
+            {
+                Some("lost")
+            }
             Fate::Acknowledged(offset) if is_removed(Some(offset)) => Some("removed"),
             Fate::AcknowledgedSomewhere if is_removed(None) => Some("removed"),
             _ => None,

@@ -134,10 +134,12 @@ fn judge(
     ledger: &mut Ledger,
 ) -> Judged {
     if !stands(group, stamp, ledger) {
+        commits::read_outdated(ledger, now, (group, partition), (offset, confirmed), true);
         return Judged::Void;
     }
     if stamp.standing == Standing::Succeeded && offset < confirmed {
         ledger.coverage.hit(Point::StaleOffset);
+        commits::read_outdated(ledger, now, (group, partition), (offset, confirmed), false);
         return Judged::Stale;
     }
     commits::read_back(ledger, now, group, partition, offset, confirmed);
@@ -203,5 +205,5 @@ pub(super) fn give_up(
 
 /// Whether what a node said about the offsets of a group still binds it.
 pub(super) fn stands(group: &str, stamp: &Stamp, ledger: &Ledger) -> bool {
-    !ledger.damaged && stamp.standing != Standing::GivenUp && ledger.offsets_lost(group) <= stamp.moment
+    stamp.standing != Standing::GivenUp && ledger.offsets_lost(group) <= stamp.moment
 }

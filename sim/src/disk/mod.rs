@@ -80,6 +80,8 @@ pub struct Disk {
     sweep_at: usize,
     /// What was written elsewhere than where it was meant to be, since somebody asked.
     astray: Vec<Bytes>,
+    /// For each file that random damage has hit: its directory, if it is below a log directory.
+    damaged: Vec<Option<klamm_wire::Str>>,
 }
 
 impl Disk {
@@ -96,6 +98,7 @@ impl Disk {
             keeps_synced_only: false,
             draws: Draws::new(seed, node),
             astray: Vec::new(),
+            damaged: Vec::new(),
             counters: DiskCounters::default(),
             sweep_at: 256,
         }

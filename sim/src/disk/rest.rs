@@ -8,8 +8,10 @@ use klamm_core::disk::{DirIndex, Path};
 use klamm_core::log::checkpoint::parse_offsets;
 use klamm_core::types::{Offset, TopicPartition};
 
+use super::file::File;
 use super::tree::{InodeId, Tree};
 use super::{Disk, pick_file};
+use crate::random::Stream;
 
 /// Says that the last stop was an orderly one: what lies in the directory is not read through.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -48,11 +50,7 @@ pub struct DiskImage(Tree);
 impl Disk {
     /// Turns over one bit of one file at rest. Returns whether there was one.
     pub fn rot(&mut self) -> bool {
-        let hit = pick_file(&self.tree, &mut self.draws.rest)
-            .and_then(|id| self.tree.file(id))
-            .is_some_and(|file| file.rot(&mut self.draws.rest));
-        self.counters.damaged_at_rest += u64::from(hit);
-        hit
+        self.damage_any(File::rot)
     }
 
     /// Turns over one bit in the middle of the first segment of a partition. Returns whether there was one.
@@ -62,18 +60,29 @@ impl Disk {
         let segment = entries.iter().find(|entry| entry.name.ends_with(".log"));
         let path = segment.map(|segment| Path::new(0, format!("{partition}/{}", segment.name)));
         let file = path.and_then(|path| self.tree.find(&path)).and_then(|id| self.tree.file(id));
-        let hit = file.is_some_and(super::file::File::rot_in_the_middle);
+        let hit = file.is_some_and(File::rot_in_the_middle);
         self.counters.damaged_at_rest += u64::from(hit);
         hit
     }
 
     /// Makes one sector unreadable until it is written again. Returns whether there was one.
     pub fn lose_sector(&mut self) -> bool {
-        let hit = pick_file(&self.tree, &mut self.draws.rest)
-            .and_then(|id| self.tree.file(id))
-            .is_some_and(|file| file.lose_sector(&mut self.draws.rest));
-        self.counters.damaged_at_rest += u64::from(hit);
+        self.damage_any(File::lose_sector)
+    }
+
+    fn damage_any(&mut self, damage: fn(&mut File, &mut Stream) -> bool) -> bool {
+        let Some(id) = pick_file(&self.tree, &mut self.draws.rest) else { return false };
+        let hit = self.tree.file(id).is_some_and(|file| damage(file, &mut self.draws.rest));
+        if hit {
+            self.counters.damaged_at_rest += 1;
+            self.damaged.push(self.tree.directory_of(id));
+        }
         hit
+    }
+
+    /// The directories of the files that random damage has hit since the last call; `None` for a file outside them.
+    pub(crate) fn take_damaged(&mut self) -> Vec<Option<klamm_wire::Str>> {
+        core::mem::take(&mut self.damaged)
     }
 
     /// The logs of partitions that the next start reads through, in part or whole, because the last stop was no orderly one.
@@ -150,6 +159,7 @@ impl Disk {
         let data = Bytes::from(data.concat());
         file.overwrite(position, &data);
         self.astray.push(data);
+        self.damaged.extend([intended, victim].map(|id| self.tree.directory_of(id)));
         self.counters.misdirected += 1;
         true
     }

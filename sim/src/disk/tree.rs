@@ -310,6 +310,14 @@ impl Tree {
         !self.changes.is_empty() || self.files().any(|(_, file)| file.is_dirty())
     }
 
+    /// The name of the directory that holds a file, if that is directly below a log directory.
+    pub(crate) fn directory_of(&self, file: InodeId) -> Option<Str> {
+        let entries =
+            |id| self.dir(id).into_iter().flat_map(|dir| dir.cached.iter().chain(dir.durable.iter()));
+        let mut directories = self.roots.values().flat_map(|root| entries(*root));
+        directories.find(|(_, id)| entries(**id).any(|(_, id)| *id == file)).map(|(name, _)| name.clone())
+    }
+
     fn files(&self) -> impl Iterator<Item = (InodeId, &File)> {
         self.inodes.iter().enumerate().filter_map(|(id, inode)| match inode {
             Some(Inode::File(file)) => Some((id, file)),

@@ -26,19 +26,18 @@ fn rot(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let node = pick_machine(world, random);
     let bits = random.scaled(1, 8);
     let hits = (0..bits).filter(|_| world.machines[node].disk.rot()).count();
-    (hits > 0).then(|| world.ledger.damage())?;
+    (hits > 0).then(|| world.note_damaged_files(node))?;
     Blow::once(format!("n{node}, {hits} bits"))
 }
 
 fn lose_sector(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let node = pick_machine(world, random);
-    world.machines[node].disk.lose_sector().then(|| world.ledger.damage())?;
+    world.machines[node].disk.lose_sector().then(|| world.note_damaged_files(node))?;
     Blow::once(format!("n{node}"))
 }
 
 fn misdirect(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let node = pick_machine(world, random);
-    world.ledger.damage();
     world.machines[node].disk.faults.misdirected_write =
         u32::try_from(random.scaled(1_000, 500_000)).expect("small");
     Blow::lasting(format!("n{node}"), random.scaled(1, 500))
@@ -50,7 +49,7 @@ fn stop_misdirecting(world: &mut World) {
 
 fn wipe(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let node = pick_machine(world, random);
-    world.ledger.damage();
+    world.note_damaged_disk(node);
     world.lose_power(node);
     world.machines[node].disk.wipe();
     world.replicas.on_disk_lost(node);
@@ -63,7 +62,7 @@ fn roll_back(world: &mut World, random: &mut Stream) -> Option<Blow> {
     let node = pick_machine(world, random);
     match world.images.remove(&node) {
         Some(image) if random.chance(500_000) => {
-            world.ledger.damage();
+            world.note_damaged_disk(node);
             world.lose_power(node);
             world.machines[node].disk.roll_back(&image);
             world.replicas.on_disk_lost(node);
