@@ -150,6 +150,9 @@ impl World {
 
     pub(super) fn transmit_request(&mut self, index: usize, request: PeerRequest) {
         crate::faults::delay_request(self, index);
+        if let Some(monitor) = &mut self.fencing {
+            monitor.on_peer_request(index);
+        }
         let packet = if self.network.config.encode {
             match panics::catch(|| encode_peer_request(&request)) {
                 Ok(segments) => Packet::RequestFrame(segments.to_bytes().slice(4..)),
