@@ -60,6 +60,8 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
 
 /// A node is about to send a request on this connection.
 pub(crate) fn delay_request(world: &mut World, index: usize) {
+    super::metadata_lag::hold_back(world, index);
+    super::stale_request::postpone(world, index);
     let connection = world.network.connection(index);
     let (Caller::Node(asker, _, channel), asked) = (connection.caller, connection.node) else { return };
     let Some(delay) = world.faults.delays.remove(&channel.purpose) else { return };

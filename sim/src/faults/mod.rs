@@ -20,6 +20,7 @@ mod links;
 mod lost_directory;
 mod lost_disk;
 mod lost_segment;
+mod metadata_lag;
 mod moved_controller;
 mod one_way;
 mod orderly_stop;
@@ -36,6 +37,7 @@ mod rolling_restart;
 mod rotten_copy;
 mod shortened_copy;
 mod slow;
+mod stale_request;
 mod stall;
 mod unreadable_copy;
 mod victim;
@@ -57,6 +59,7 @@ use crate::world::{Event, World};
 
 pub(crate) use given_up::give_up;
 pub(crate) use late_message::{abandon, delay_request};
+pub(crate) use metadata_lag::NAME as METADATA_LAG;
 pub(crate) use overtaken::restart;
 use rolling_restart::Rolling;
 pub(crate) use rolling_restart::roll;
@@ -178,6 +181,8 @@ pub const TABLE: &[FaultKind] = &[
     restored_disk::KIND,
     lost_disk::KIND,
     late_message::KIND,
+    metadata_lag::KIND,
+    stale_request::KIND,
 ];
 
 /// The fault of that name.
@@ -241,6 +246,10 @@ pub struct Faults {
     pub(crate) rolling: Option<Rolling>,
     /// What becomes of the next requests between nodes.
     delays: SortedMap<Purpose, late_message::Delay>,
+    /// The next requests between nodes that arrive after their connection has failed.
+    postponed: SortedMap<Purpose, stale_request::Postponement>,
+    /// The broker whose fetches of the metadata log stall, and until when.
+    lagging: Option<(NodeId, Time)>,
     /// The victim votes, and its copy of the metadata log was damaged.
     pub(crate) has_damaged_voter: bool,
     /// The one machine whose copies may be damaged, where there are others.
