@@ -283,7 +283,9 @@ impl Monitor {
                 }
             }
             Event::FollowerOf { partition, .. } => {
-                drop(id(partition).map(|id| self.facts.nodes[node].terms.remove(&id)))
+                if let Some(id) = id(partition) {
+                    self.facts.nodes[node].terms.remove(&id);
+                }
             }
             // A log that has moved to another directory is loaded again, and so is its coordinator.
             Event::LogLoaded { partition, .. } => {
