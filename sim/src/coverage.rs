@@ -165,6 +165,18 @@ points! {
     Stall = "connection-stall",
     /// A request was executed after its client had given it up.
     GhostRequest = "ghost-request",
+    /// A request between nodes arrived three or more elections, ISR expansions or broker changes after it was sent.
+    LateRequest = "request-several-changes-late",
+    /// A node rejected a request of the run whose epoch it had to know to be stale.
+    StaleRequestRejected = "stale-request-rejected",
+    /// A copy of a node rejected a probe with a wrong epoch.
+    ProbeRejected = "fencing-probe-rejected",
+    /// A consumer was fenced because another one has its instance id.
+    InstanceFenced = "instance-fenced",
+    /// A listed offset was compared with one from an earlier leader epoch.
+    OffsetListedAfterElection = "offset-listed-after-election",
+    /// A running broker caught up from a metadata snapshot.
+    SnapshotWhileServing = "snapshot-fetched-while-serving",
     /// A commit that its client had given up was executed behind newer ones.
     GhostCommit = "ghost-commit",
     /// A coordinator that had not heard of its successor has told an offset from before.

@@ -20,6 +20,7 @@ pub mod exercise;
 pub mod export;
 pub mod failover;
 pub mod faults;
+mod fencing;
 pub mod film;
 pub mod hash;
 pub mod ledger;

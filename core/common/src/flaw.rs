@@ -135,6 +135,18 @@ flaws! {
     /// A leader names no epoch when histories differ, only the end of the follower's.
     TruncSingleRound = "trunc-single-round",
 
+    // Stale epochs and offsets.
+    /// The controller accepts an ISR change from a leader that does not know the current partition epoch.
+    StalePartitionEpochAccepted = "stale-partition-epoch-accepted",
+    /// A leader appends the transaction marker of a coordinator that has a successor.
+    StaleCoordinatorWritesMarker = "stale-coordinator-writes-marker",
+    /// A heartbeat of an old generation is rejected, but renews the member's session.
+    StaleHeartbeatRenewsSession = "stale-heartbeat-renews-session",
+    /// A new leader returns its high watermark as the latest offset before it has reached the start of its epoch (KIP-207).
+    LatestOffsetGoesBack = "latest-offset-goes-back",
+    /// A running broker that loads a metadata snapshot skips partitions that have the same leader as before.
+    SnapshotSkipsSameLeader = "snapshot-skips-same-leader",
+
     // Compaction.
     /// Only the active segment bounds compaction, not the high watermark and the last stable offset.
     CompactPastHw = "compact-past-hw",

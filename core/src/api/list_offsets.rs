@@ -9,6 +9,7 @@ use klamm_wire::{ErrorCode, Uuid};
 use crate::connection::{Call, Ticket};
 use crate::cx::Cx;
 use crate::edge::Effects;
+use crate::flaw::Flaw;
 use crate::log::Lookup;
 use crate::node::{Delayed, Node};
 use crate::replica::{DelayedLookup, LookupPartition, Partition, ProduceSlot};
@@ -104,7 +105,10 @@ fn advance(
             answer.error_code = node.offline.error_of(asked.id);
             continue;
         };
-        if asked.timestamp == LATEST && !partition.is_high_watermark_current() {
+        if asked.timestamp == LATEST
+            && !partition.is_high_watermark_current()
+            && !node.env.config.has_flaw(Flaw::LatestOffsetGoesBack)
+        {
             // A client may have been told of more by the leader before (KIP-207).
             answer.error_code = unavailable;
             continue;

@@ -131,7 +131,9 @@ impl Controller {
         if state.leader != Some(leader) {
             return Err(ErrorCode::INVALID_REQUEST);
         }
-        if proposal.partition_epoch < state.partition_epoch {
+        if proposal.partition_epoch < state.partition_epoch
+            && !cx.config.has_flaw(Flaw::StalePartitionEpochAccepted)
+        {
             return Err(ErrorCode::INVALID_UPDATE_VERSION);
         }
         let members = members(proposal);

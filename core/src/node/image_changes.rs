@@ -133,7 +133,12 @@ impl Node {
             if before.topic_by_id(topic.id).is_none() {
                 self.observe_creation(fx, topic.id);
             }
-            for index in topic.partitions.keys() {
+            for (index, state) in &topic.partitions {
+                let has_same_leader =
+                    before.partition(topic.partition(*index)).is_some_and(|old| old.leader == state.leader);
+                if has_same_leader && self.env.config.has_flaw(Flaw::SnapshotSkipsSameLeader) {
+                    continue;
+                }
                 self.apply_partition_change(now, fx, topic.partition(*index));
             }
         }

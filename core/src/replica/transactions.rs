@@ -242,7 +242,11 @@ impl Partition {
         cx: &mut Cx<'_>,
         end: &EndOfTransaction,
     ) -> Result<Offset, ErrorCode> {
-        self.check_marker(end)?;
+        match self.check_marker(end) {
+            Err(ErrorCode::TRANSACTION_COORDINATOR_FENCED)
+                if cx.config.has_flaw(Flaw::StaleCoordinatorWritesMarker) => {}
+            checked => checked?,
+        }
         if self.has_marker(end) && cx.config.has_flaw(Flaw::RepeatedMarkerRefused) {
             return Err(ErrorCode::INVALID_PRODUCER_EPOCH);
         }

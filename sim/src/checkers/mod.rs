@@ -76,11 +76,13 @@ pub enum Check {
     Fig,
     /// A check that was added from outside has found something.
     Own,
+    /// A request with a stale epoch was accepted or changed something, or an epoch was not bumped.
+    Fen,
 }
 
 impl Check {
     /// All of them.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 23] = [
         Self::Ack,
         Self::Off,
         Self::Dup,
@@ -97,6 +99,7 @@ impl Check {
         Self::Auth,
         Self::Div,
         Self::Ldr,
+        Self::Fen,
         Self::Live,
         Self::Crash,
         Self::Reply,
@@ -124,6 +127,7 @@ impl Check {
             Self::Auth => "AUTH",
             Self::Div => "DIV",
             Self::Ldr => "LDR",
+            Self::Fen => "FEN",
             Self::Live => "LIVE",
             Self::Crash => "CRASH",
             Self::Reply => "REPLY",
@@ -154,6 +158,7 @@ impl Check {
             Self::Auth => "authentication or authorization gave the wrong result",
             Self::Div => "two replicas differ below the high watermark",
             Self::Ldr => "an epoch has two leaders, or a leader was not eligible",
+            Self::Fen => "a request with a stale epoch had an effect, or an epoch was not bumped",
             Self::Live => "the cluster makes no progress although all faults are healed",
             Self::Crash => "a node panicked or refused to start",
             Self::Reply => "a response is unsolicited, duplicated or out of order",

@@ -17,6 +17,7 @@ pub mod examiner;
 pub mod glutton;
 pub mod guest;
 pub mod juggler;
+pub(crate) mod lister;
 pub(crate) mod machine;
 pub mod member;
 pub mod mover;
@@ -36,6 +37,7 @@ pub mod tenant;
 #[cfg(test)]
 mod tests;
 pub mod transactor;
+pub(crate) mod twin;
 pub mod voters;
 pub mod warden;
 pub mod worker;

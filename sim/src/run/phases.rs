@@ -41,6 +41,7 @@ fn set_up(world: &mut World, plan: &Plan) {
         world.prepare_disk(node, machine.format.as_ref().map(|format| format.directory), machine.files());
     }
     world.set_voters(&plan.first_voters);
+    world.fencing = Some(crate::fencing::Monitor::new(plan.luck, plan.machines.len()));
     world.faults.left_out.clone_from(&plan.cuts.strikes);
     world.faults.victim = plan.victim;
     for (place, client) in clients.into_iter().enumerate() {

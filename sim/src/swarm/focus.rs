@@ -237,7 +237,7 @@ const TRANSACTIONS: Focus = Focus {
         (ClientKind::Bookkeeper, 300_000),
         (ClientKind::Juggler, 700_000),
     ],
-    faults: &["late-message", "given-up", "stall", "reset"],
+    faults: &["late-message", "given-up", "stall", "reset", "stale-request"],
     config: |random, config| {
         wait_long_for_answers(random, config);
         config.transaction_topic_partitions = 1;
@@ -304,7 +304,7 @@ const SHARES: Focus = Focus {
         (ClientKind::Operator, ALWAYS),
         (ClientKind::Mover, ALWAYS),
     ],
-    faults: &["late-message", "given-up"],
+    faults: &["late-message", "given-up", "stale-request"],
     config: |random, config| {
         wait_long_for_answers(random, config);
         config.share_topic_partitions = 1;
@@ -361,6 +361,8 @@ const REPLICATION: Focus = Focus {
         "controllers-cut-off",
         "lost-directory",
         "stall",
+        "metadata-lag",
+        "stale-request",
     ],
     config: |random, config| {
         notice_soon(random, config);
@@ -425,6 +427,8 @@ const QUORUM: Focus = Focus {
         "overtaken",
         "replaced-disk",
         "moved-controller",
+        "metadata-lag",
+        "stale-request",
     ],
     workload: |random, workload| {
         workload.admin.plays = true;
@@ -438,7 +442,7 @@ const ACCESS: Focus = Focus {
     name: "logins and access",
     weights: (12, 4),
     clients: &[(ClientKind::Guests, 700_000), (ClientKind::Tenants, 900_000)],
-    faults: &["crash", "reset", "stall"],
+    faults: &["crash", "reset", "stall", "metadata-lag"],
     workload: |_, workload| workload.limit_producers(20),
     ..LITTLE
 };

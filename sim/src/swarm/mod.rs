@@ -14,6 +14,7 @@ mod lifetimes;
 mod logins;
 mod operators;
 mod pipelines;
+mod rare;
 mod senders;
 mod show;
 pub(crate) mod small;
@@ -282,6 +283,7 @@ impl Plan {
             (&workload, focus.short_lifetimes),
             &mut faults,
         );
+        rare::snapshot_often(&mut Stream::new(seed, "snapshot interval"), &mut machines, &faults);
         Self {
             seed,
             luck: cuts.luck.map_or(seed, |luck| Stream::numbered(seed, "luck", luck).bits()),

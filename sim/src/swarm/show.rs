@@ -146,6 +146,13 @@ impl Plan {
                 config.timeout_ms
             )?;
         }
+        for twin in self.twins() {
+            let protocol = if twin.is_classic { "classic" } else { "consumer" };
+            writeln!(f, "  twin-{}: static instance {}, {protocol} protocol", twin.number, twin.instance)?;
+        }
+        if self.has_lister() {
+            writeln!(f, "  a client that lists offsets")?;
+        }
         if let Some((_, config)) = &workload.bookkeeper {
             writeln!(f, "  a bookkeeper, timeout {} ms", config.timeout_ms)?;
         }

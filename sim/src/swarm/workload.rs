@@ -342,6 +342,7 @@ impl Plan {
         if let Some((start, config)) = bookkeeper {
             clients.push(Box::new(Bookkeeper::new(self.luck, *start, &brokers, config.clone())));
         }
+        clients.extend(self.fencing_clients());
         if let Some(Guests { porter: (start, config), guests }) = guests {
             ledger.users = vec![UserFacts::default(); config.users.len()];
             clients.push(Box::new(Porter::new(self.luck, *start, &brokers, config.clone())));

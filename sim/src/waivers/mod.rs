@@ -42,6 +42,7 @@
 
 mod counts;
 mod damage;
+mod fencing;
 mod grants;
 mod late;
 mod loss;
@@ -52,6 +53,8 @@ mod tests;
 
 pub use counts::WaiverCounts;
 pub use damage::{DAMAGED_DISK, DAMAGED_LOG, DAMAGED_METADATA, MISDIRECTED_WRITE};
+pub use damage::{DAMAGED_LOG, DAMAGED_METADATA};
+pub use fencing::{DELETED_TRANSACTION, HEARTBEAT_WHILE_LOADING, MISSED_DELETION, OFFSETS_AFTER_LOSS};
 pub(crate) use grants::Grants;
 pub use late::{ABANDONED_BATCH, LATE_COMMIT, LATE_MARKER, LATE_TOPIC_CREATION};
 pub use loss::{
@@ -89,6 +92,7 @@ const TABLES: &[&[&Waiver]] = &[
     // Authentication and authorization.
 
     // Stale epochs.
+    fencing::ALL,
 
     // Retention and expiry.
 ];

@@ -114,6 +114,8 @@ pub struct World {
     /// Partitions whose leaders have ended.
     pub(crate) watch: Watch,
     pub(crate) faults: crate::faults::Faults,
+    /// Checks epochs and offsets in requests and responses; only in runs that a seed has planned.
+    pub(crate) fencing: Option<Box<crate::fencing::Monitor>>,
     /// Disks as they were at some moment, to be put back.
     pub(crate) images: SortedMap<NodeId, DiskImage>,
     hash: Hash128,
@@ -165,6 +167,7 @@ impl World {
             replicas: Replicas::default(),
             watch: Watch::default(),
             faults: crate::faults::Faults::default(),
+            fencing: None,
             images: SortedMap::new(),
             hash: Hash128::default(),
             events: 0,

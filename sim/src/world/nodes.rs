@@ -115,6 +115,7 @@ impl World {
         let mut effects = core::mem::take(&mut self.effects);
         self.hash.feed(&(time, index as u32, now));
         self.hash.feed(&input);
+        crate::fencing::before_input(self, index, now, &input);
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
             trace.line(time, Some(index), format!("<- {}", crate::describe::input(&input, &self.machines)));
         }
@@ -179,6 +180,7 @@ impl World {
             self.perform(index, effect);
         }
         self.effects = effects;
+        crate::fencing::after_input(self, index, now);
         self.rearm(index);
         if let Some(worked) = worked {
             self.feed(index, worked);
@@ -253,6 +255,7 @@ impl World {
     pub(crate) fn perform(&mut self, index: NodeId, effect: Effect) {
         let now = self.now();
         self.hash.feed(&effect);
+        crate::fencing::before_effect(self, index, &effect);
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
             trace.line(now, Some(index), format!("-> {}", crate::describe::effect(&effect, &self.machines)));
         }
