@@ -4,6 +4,7 @@ use bytes::Bytes;
 use klamm_wire::messages::{HeartbeatRequest, SyncGroupRequest, SyncGroupResponse};
 use klamm_wire::{ErrorCode, Str};
 
+use crate::flaw::Flaw;
 use crate::group::classic::{Parked, Phase};
 use crate::group::rebalance::{ClassicTurn, fits, sync_refusal};
 use crate::sorted::SortedMap;
@@ -128,6 +129,9 @@ impl ClassicTurn<'_, '_> {
     pub(crate) fn heartbeat(&mut self, request: &HeartbeatRequest) -> Result<(), ErrorCode> {
         self.group.validate_member(&request.member_id, request.group_instance_id.as_ref())?;
         if request.generation_id != self.group.generation {
+            if self.cx.config.has_flaw(Flaw::StaleHeartbeatRenewsSession) {
+                self.arm_session(&request.member_id);
+            }
             return Err(ErrorCode::ILLEGAL_GENERATION);
         }
         match self.group.phase {
