@@ -1,5 +1,7 @@
 //! DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets: where share groups go on.
 
+use alloc::vec::Vec;
+
 use klamm_wire::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use klamm_wire::messages::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
@@ -14,7 +16,7 @@ use crate::node::shares::offsets::{DelayedShareOffsets, Place};
 use crate::node::{Delayed, Node};
 use crate::sorted::SortedMap;
 use crate::time::Now;
-use crate::types::{Offset, SharePartitionKey, TopicIdPartition};
+use crate::types::{SharePartitionKey, TopicIdPartition};
 
 /// Answered when the share coordinators and the leaders of the partitions have said what they know.
 pub(crate) fn describe(
@@ -24,19 +26,29 @@ pub(crate) fn describe(
     call: &Call,
     request: DescribeShareGroupOffsetsRequest,
 ) -> Option<Response> {
-    let mut delayed = waiting(None);
+    let mut delayed = waiting();
     for asked in request.groups {
         let found = described(node, &asked.group_id, asked.topics.as_deref());
         let error = found.as_ref().err().copied().unwrap_or(ErrorCode::NONE);
         delayed.groups.push((asked.group_id, error));
-        delayed.partitions.extend(found.unwrap_or_default());
+        add(&mut delayed, found.unwrap_or_default());
     }
     node.ask_share_offsets(now, call.ticket, delayed)
 }
 
-fn waiting(altering: Option<SortedMap<SharePartitionKey, Offset>>) -> DelayedShareOffsets {
-    let (groups, partitions) = Default::default();
-    DelayedShareOffsets { groups, partitions, left: 0, altering }
+fn waiting() -> DelayedShareOffsets {
+    let (groups, partitions, unknown) = Default::default();
+    DelayedShareOffsets { groups, partitions, unknown, left: 0, altering: None }
+}
+
+fn add(delayed: &mut DelayedShareOffsets, places: Vec<(SharePartitionKey, Place)>) {
+    for (key, place) in places {
+        if key.partition.topic_id.is_zero() {
+            delayed.unknown.push((key, place));
+        } else {
+            delayed.partitions.insert(key, place);
+        }
+    }
 }
 
 /// The partitions of a group that are asked for; without topics, all in which it has begun.
@@ -47,7 +59,7 @@ fn described(
     node: &Node,
     group: &Str,
     topics: Option<&[DescribeShareGroupOffsetsRequestTopic]>,
-) -> Result<SortedMap<SharePartitionKey, Place>, ErrorCode> {
+) -> Result<Vec<(SharePartitionKey, Place)>, ErrorCode> {
     let shard = node.group_shard(group)?;
     let shares = node.groups.committed(shard).and_then(|shard| shard.shares.get(group));
     let shares = shares.ok_or(ErrorCode::GROUP_ID_NOT_FOUND)?;
@@ -55,7 +67,7 @@ fn described(
         group: group.clone(),
         partition: TopicIdPartition { topic_id, partition },
     };
-    let mut places = SortedMap::new();
+    let mut places = Vec::new();
     let Some(topics) = topics else {
         for (topic, (name, partitions)) in &shares.states.initialized {
             if shares.states.deleting.contains_key(topic) {
@@ -71,7 +83,7 @@ fn described(
             let found = node.resolve(&topic.topic_name, Uuid::ZERO, *partition);
             let id = found.as_ref().map_or(Uuid::ZERO, |(_, id)| id.topic_id);
             let error = found.err().unwrap_or(ErrorCode::NONE);
-            places.insert(key(id, *partition), Place::new(topic.topic_name.clone(), error));
+            places.push((key(id, *partition), Place::new(topic.topic_name.clone(), error)));
         }
     }
     Ok(places)
@@ -97,7 +109,7 @@ pub(crate) fn alter(
             return Some(refusal.into());
         }
     };
-    let mut places = SortedMap::new();
+    let mut places = Vec::new();
     let mut altering = SortedMap::new();
     for topic in request.topics {
         for asked in topic.partitions {
@@ -114,12 +126,14 @@ pub(crate) fn alter(
             if !error.is_error() {
                 altering.insert(key.clone(), asked.start_offset);
             }
-            places.insert(key, Place::new(topic.topic_name.clone(), error));
+            places.push((key, Place::new(topic.topic_name.clone(), error)));
         }
     }
-    let partitions = altering.keys().map(|key| (key.partition, places[key].topic.clone())).collect();
-    let mut delayed = waiting(Some(altering));
-    delayed.partitions = places;
+    let mut delayed = waiting();
+    add(&mut delayed, places);
+    let partitions =
+        altering.keys().map(|key| (key.partition, delayed.partitions[key].topic.clone())).collect();
+    delayed.altering = Some(altering);
     node.delayed.park(call.ticket, Delayed::ShareOffsets(delayed));
     node.ask_shard(now, fx, shard, call.ticket, Command::AlterShareOffsets(group, partitions));
     None
