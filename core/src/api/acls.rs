@@ -21,8 +21,9 @@ use klamm_wire::{ErrorCode, Str};
 use crate::connection::Call;
 use crate::controller::Command;
 use crate::edge::Effects;
+use crate::flaw::Flaw;
 use crate::node::Node;
-use crate::security::acl::{Acl, Filter, described};
+use crate::security::acl::{Acl, Filter, PatternFilter, described};
 use crate::time::Now;
 
 /// What every answer says where there is no access control.
@@ -77,8 +78,13 @@ pub(crate) fn delete(
     now: Now,
     fx: &mut Effects,
     call: &Call,
-    request: DeleteAclsRequest,
+    mut request: DeleteAclsRequest,
 ) -> Option<Response> {
+    for pattern in request.filters.iter_mut().map(|filter| &mut filter.pattern_type_filter) {
+        if *pattern == PatternFilter::Match.code() && node.env.config.has_flaw(Flaw::AclDeletionLost) {
+            *pattern = PatternFilter::Any.code();
+        }
+    }
     let asked = request.filters.len();
     let filters = request.filters.iter();
     let changes: Vec<_> = filters.map(|filter| format!("Removed ACLs matching: {}", words(filter))).collect();

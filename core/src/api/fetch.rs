@@ -88,6 +88,9 @@ fn check_access(node: &mut Node, fx: &mut Effects, fetch: &mut DelayedFetch) {
             false => access::check_records(node, fx, call, Operation::Read, (&wanted.topic, wanted.topic_id)),
         };
         if let Err(code) = checked {
+            if wanted.bytes() > 0 && node.env.config.has_flaw(Flaw::WaitingFetchKeepsAccess) {
+                continue;
+            }
             wanted.state = FetchState::Done(fetch_error(wanted.partition, code));
         }
     }

@@ -62,6 +62,7 @@ mod quorum;
 mod sample;
 mod sasl;
 mod scram_credentials;
+mod served;
 mod share_acknowledge;
 mod share_fetch;
 mod share_group_describe;
@@ -106,6 +107,7 @@ pub(crate) use produce::{
     renew as renew_produce,
 };
 pub(crate) use sasl::{DelayedToken, negotiated, on_refused as login_refused, token_checked, token_salted};
+pub use served::{ServedApi, served};
 pub(crate) use share_acknowledge::answer as share_acknowledged;
 pub(crate) use share_fetch::{answer as share_fetched, refused as share_fetch_refused};
 pub(crate) use txn_offset_commit::{on_verified as offsets_verified, renew as renew_offsets};

@@ -16,6 +16,7 @@ use super::access;
 use super::current_leader::{self, At, CurrentLeaders};
 use crate::connection::{Call, Ending, Ticket};
 use crate::edge::{CloseReason, Effect, Effects, Request};
+use crate::flaw::Flaw;
 use crate::job::Job;
 use crate::node::{Delayed, Node, Question, Waiter};
 use crate::replica::{
@@ -79,6 +80,14 @@ pub(crate) fn handle(
             let batch = Batch { topic, data, finding, index, slot };
             let outcome = match transaction.and_then(|transaction| may_write.map(|()| transaction)) {
                 Ok(transaction) => append(node, now, fx, call, body.acks, transaction, batch),
+                Err(code)
+                    if index > 0
+                        && may_write.is_err()
+                        && node.env.config.has_flaw(Flaw::DeniedBatchAppended) =>
+                {
+                    let _ = append(node, now, fx, call, body.acks, None, batch);
+                    Err(code.into())
+                }
                 Err(code) => Err(code.into()),
             };
             if outcome.is_err() {

@@ -268,7 +268,7 @@ impl MetadataImage {
     }
 
     /// Everybody who can log in by SCRAM, once for each mechanism, ordered by name.
-    pub(crate) fn scram_users(&self) -> impl Iterator<Item = &UserScramCredentialRecord> {
+    pub fn scram_users(&self) -> impl Iterator<Item = &UserScramCredentialRecord> {
         self.kept.range(Kept::Scram("".into(), i8::MIN)..).map_while(|(_, record)| match record {
             MetadataRecord::UserScramCredential(record) => Some(record),
             _ => None,

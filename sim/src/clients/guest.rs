@@ -158,6 +158,9 @@ impl Guest {
         let asked_at = self.asked_at.take();
         match &mut self.state {
             State::LoggingIn(login, credentials) => {
+                // The server's last SCRAM message, which it may send only for a valid proof.
+                let is_accepted = matches!(&body, Response::SaslAuthenticate(it)
+                    if it.error_code.is_none() && it.auth_bytes.0.starts_with(b"v="));
                 match with_salted(self.config.scram, |salted| login.answered(credentials, salted, body)) {
                     Ok(Next::Ask(request)) => self.ask(now, request.into(), fx),
                     Ok(Next::Done(lifetime_ms)) => {
@@ -172,6 +175,12 @@ impl Guest {
                             ledger.users[self.config.user].is_in = true;
                             self.go_away(now, fx);
                         }
+                    }
+                    Err(_) if is_accepted => {
+                        let sentence =
+                            "was authenticated with a password that does not match the server's signature";
+                        ledger.violate(Check::Auth, now, name_of(self.config.user).to_string(), sentence);
+                        self.go_away(now, fx);
                     }
                     Err(_) => {
                         ledger.coverage.hit(Point::GuestRefused);

@@ -1,22 +1,20 @@
-//! A client with a user's name, who asks for one thing after another and may not have all of them.
+//! A restricted user. It sends every API that changes nothing for other clients, with allowed and forbidden items mixed.
 //!
-//! What it is answered is judged where it is answered: see [`checkers::access`](crate::checkers::access).
+//! Its responses are judged where a node sends them. The other APIs go to copies of a node: see `authorization::branch`.
 
 use klamm_wire::Str;
-use klamm_wire::messages::create_topics_request::CreatableTopic;
-use klamm_wire::messages::fetch_request::{FetchPartition, FetchTopic};
-use klamm_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use klamm_wire::messages::metadata_request::MetadataRequestTopic;
-use klamm_wire::messages::{
-    CreateTopicsRequest, FetchRequest, FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, Request,
-};
 
-use super::cluster::{Cluster, ClusterConfig, News};
+use super::session::{Heard, Session};
 use super::{ClientEffect, ClientInput, SimClient};
+use crate::authorization::attempt::{Attempt, Item, Resources, Sessions, draw_api};
 use crate::clock::Time;
 use crate::ledger::Ledger;
-use crate::network::NodeId;
+use crate::network::{Link, NodeId};
 use crate::random::Stream;
+
+const TIMEOUT_MS: u64 = 3_000;
+/// Each of the two branches of a run has one request for so many milliseconds of the run.
+const MS_PER_BRANCH_REQUEST: u64 = 16;
 
 /// How a tenant behaves.
 #[derive(Clone, Debug)]
@@ -31,13 +29,31 @@ pub struct TenantConfig {
     pub until: Time,
 }
 
+/// The topics of the workload, and one that does not exist.
+pub(super) fn resources(topics: &[Str], ledger: &Ledger, random: &mut Stream) -> Resources {
+    let missing = format!("{}-missing", topics[0]);
+    let names = topics.iter().map(|name| &**name).chain([&*missing]);
+    let topic = |name: &str| Item::topic(name, ledger.topics.get(name).and_then(|topic| topic.id), random);
+    Resources { topics: names.map(topic).collect(), ..Resources::default() }
+}
+
+/// Its connection to one broker. It stays open while the ACLs change.
+#[derive(Clone, Debug)]
+struct Connection {
+    node: NodeId,
+    session: Session<Attempt>,
+    sessions: Sessions,
+}
+
 /// The tenant.
 #[derive(Clone, Debug)]
 pub struct Tenant {
     config: TenantConfig,
-    cluster: Cluster<()>,
-    busy: bool,
+    name: Str,
+    connections: Vec<Connection>,
+    links: Link,
     next_at: Time,
+    has_started: bool,
     ending: bool,
     random: Stream,
 }
@@ -45,105 +61,72 @@ pub struct Tenant {
 impl Tenant {
     /// A tenant that starts at `start` and knows these brokers.
     pub fn new(seed: u64, start: Time, bootstrap: &[NodeId], config: TenantConfig) -> Self {
-        let number = config.number as u64;
-        let cluster = ClusterConfig { name: "tenant", number, bootstrap, timeout_ms: 3000, partitions: &[] };
+        let name = Str::from(format!("tenant-{}", config.number));
+        let connection = |node: &NodeId| {
+            let random = Stream::numbered(seed, &format!("{name} session"), *node as u64);
+            let session = Session::new(*node, &name, TIMEOUT_MS, start, random);
+            Connection { node: *node, session, sessions: Sessions::default() }
+        };
         Self {
-            cluster: Cluster::new(seed, start, &cluster),
-            busy: false,
+            connections: bootstrap.iter().map(connection).collect(),
+            name,
+            links: 0,
             next_at: start,
+            has_started: false,
             ending: false,
-            random: Stream::numbered(seed, "tenant", number),
+            random: Stream::numbered(seed, "tenant", config.number as u64),
             config,
         }
     }
 
-    /// Something to ask for, with the version in which it is asked.
-    fn draw(&mut self) -> (i16, Request) {
-        let name = self.random.pick(&self.config.topics).clone();
-        match self.random.below(5) {
-            0 => {
-                let topic = MetadataRequestTopic { name: Some(name), ..MetadataRequestTopic::default() };
-                let request = MetadataRequest {
-                    topics: Some(vec![topic]),
-                    allow_auto_topic_creation: false,
-                    ..MetadataRequest::default()
-                };
-                (9, request.into())
-            }
-            1 => {
-                let partition = ListOffsetsPartition { timestamp: -2, ..ListOffsetsPartition::default() };
-                let topics = vec![ListOffsetsTopic { name, partitions: vec![partition] }];
-                (5, ListOffsetsRequest { topics, ..ListOffsetsRequest::default() }.into())
-            }
-            2 => {
-                let topic = CreatableTopic {
-                    name: format!("{name}-{}", self.config.number).into(),
-                    num_partitions: 1,
-                    replication_factor: 1,
-                    ..CreatableTopic::default()
-                };
-                let request =
-                    CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, validate_only: true };
-                (5, request.into())
-            }
-            3 => (3, FindCoordinatorRequest { key: name, ..FindCoordinatorRequest::default() }.into()),
-            _ => {
-                let partition = FetchPartition {
-                    partition_max_bytes: 1000,
-                    fetch_offset: i64::try_from(self.random.below(30)).expect("small"),
-                    ..FetchPartition::default()
-                };
-                let topic = FetchTopic { topic: name, partitions: vec![partition], ..FetchTopic::default() };
-                let request = FetchRequest {
-                    max_wait_ms: i32::try_from(self.random.below(500)).expect("small"),
-                    min_bytes: 1,
-                    max_bytes: 1000,
-                    topics: vec![topic],
-                    ..FetchRequest::default()
-                };
-                (12, request.into())
-            }
-        }
+    fn is_busy(&self) -> bool {
+        self.connections.iter().any(|connection| connection.session.in_flight() > 0)
     }
 
-    fn pump(&mut self, now: Time, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
-        self.cluster.keep_up(now, ledger, fx);
-        if now >= self.config.until {
-            self.next_at = self.next_at.max(self.config.until);
-            return;
+    fn wants_more(&self) -> bool {
+        !self.is_busy() && !self.ending && self.next_at < self.config.until
+    }
+
+    /// Sends a request to any broker, or connects to it first.
+    fn act(&mut self, now: Time, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>) {
+        let random = &mut self.random;
+        self.next_at = now.after_ms(random.below(self.config.pause_ms_max) + 1);
+        let index = random.index(self.connections.len());
+        let Connection { node, session, sessions } = &mut self.connections[index];
+        if session.may_connect_at().is_some_and(|at| at <= now) {
+            self.links += 1;
+            session.connect(now, self.links, fx);
+        } else if session.is_up() {
+            let resources = resources(&self.config.topics, ledger, random);
+            let api = draw_api(random, &resources);
+            let attempt = Attempt::draw(random, api, &resources, (&self.name, sessions));
+            session.send(now, attempt.version, attempt.request(now.wall_ms()), attempt.clone(), fx);
+            let Some(ClientEffect::Send(_, header, _)) = fx.last() else { unreachable!("it was just sent") };
+            ledger.access.sent.insert((self.name.clone(), *node, header.correlation_id), attempt);
         }
-        if self.busy || self.next_at > now || self.ending {
-            return;
-        }
-        if self.random.chance(200_000) {
-            self.cluster.change_contact();
-        }
-        let Some(node) = self.cluster.anyone() else { return };
-        let (version, request) = self.draw();
-        self.busy = true;
-        self.cluster.send(now, node, version, request, (), fx);
     }
 }
 
 impl SimClient for Tenant {
     fn handle(&mut self, now: Time, input: ClientInput, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>) {
-        self.cluster.hear(now, input, ledger, fx);
-        while let Some(news) = self.cluster.news() {
-            match news {
-                News::Lost(_, requests) => self.busy &= requests.is_empty(),
-                News::Answer(..) => {
-                    self.busy = false;
-                    self.next_at = now.after_ms(self.random.below(self.config.pause_ms_max + 1));
-                }
+        if !core::mem::replace(&mut self.has_started, true) {
+            let ms = self.config.until.as_ms();
+            let branch = |at_ms| (Time::default().after_ms(at_ms), ms / MS_PER_BRANCH_REQUEST);
+            ledger.access.branches = vec![branch(ms * 3 / 4), branch(ms / 4)];
+        }
+        for Connection { session, sessions, .. } in &mut self.connections {
+            if let Heard::Answer(attempt, response, _) = session.hear(now, input.clone(), fx) {
+                sessions.on_response(&attempt, &response);
             }
         }
-        self.pump(now, ledger, fx);
+        if self.wants_more() && self.next_at <= now {
+            self.act(now, ledger, fx);
+        }
     }
 
     fn next_deadline(&self) -> Option<Time> {
-        let is_over = self.ending || self.next_at >= self.config.until;
-        let waits = !self.busy && !is_over && self.cluster.anyone().is_some();
-        [self.cluster.next_deadline(), waits.then_some(self.next_at)].into_iter().flatten().min()
+        let timeouts = self.connections.iter().filter_map(|connection| connection.session.next_deadline());
+        timeouts.chain(self.wants_more().then_some(self.next_at)).min()
     }
 
     fn wind_down(&mut self, _now: Time) {
@@ -151,15 +134,15 @@ impl SimClient for Tenant {
     }
 
     fn is_done(&self) -> bool {
-        self.ending && !self.busy
+        self.ending && !self.is_busy()
     }
 
     fn user(&self) -> Option<String> {
-        Some(format!("tenant-{}", self.config.number))
+        Some(self.name.to_string())
     }
 
     fn describe(&self) -> String {
-        format!("tenant-{}", self.config.number)
+        self.name.to_string()
     }
 
     fn clone_box(&self) -> Box<dyn SimClient> {

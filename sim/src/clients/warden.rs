@@ -1,13 +1,21 @@
-//! An administrator who makes access rules and takes them back, while those whom they are about go on working.
+//! An operator that changes ACLs, quotas and SCRAM users while the tenants work.
 
-use klamm_core::security::acl::{
-    Acl, Filter, Operation, PatternFilter, PatternType, Permission, ResourceType,
+use klamm_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use klamm_wire::messages::alter_user_scram_credentials_request::{
+    ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use klamm_wire::messages::{CreateAclsRequest, DeleteAclsRequest, Response};
-use klamm_wire::{ErrorCode, Str};
+use klamm_wire::messages::{
+    AlterClientQuotasRequest, AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteAclsRequest,
+    Request, Response,
+};
+use klamm_wire::{ErrorCode, Secret, Str};
 
 use super::cluster::{Cluster, ClusterConfig, News};
+use super::tenant::resources;
 use super::{ClientEffect, ClientInput, SimClient};
+use crate::authorization::acl::Binding;
+use crate::authorization::attempt::{Attempt, HOSTS, Sessions, draw_api};
+use crate::authorization::grants::{draw_acl, draw_filter};
 use crate::checkers::Check;
 use crate::clock::Time;
 use crate::coverage::Point;
@@ -35,7 +43,7 @@ pub struct Warden {
     cluster: Cluster<()>,
     busy: bool,
     /// What was made and not taken back, as far as is known.
-    rules: Vec<Acl>,
+    rules: Vec<Binding>,
     next_at: Time,
     ending: bool,
     random: Stream,
@@ -57,35 +65,78 @@ impl Warden {
         }
     }
 
-    /// A rule that often meets others.
-    fn draw(&mut self) -> Acl {
+    /// ACLs that matter to a few requests that a tenant might send.
+    fn create_acls(&mut self, ledger: &Ledger) -> Request {
         let random = &mut self.random;
-        let name = random.pick(&self.config.topics).clone();
-        let (pattern, name) = match random.below(4) {
-            0 => (PatternType::Literal, "*".into()),
-            1 => {
-                let length = random.between(1, name.len() as u64);
-                let beginning =
-                    name.chars().take(usize::try_from(length).expect("short")).collect::<String>();
-                (PatternType::Prefixed, beginning.into())
-            }
-            _ => (PatternType::Literal, name),
-        };
-        let principal = match random.below(4) {
-            0 => "User:*".into(),
-            _ => format!("User:tenant-{}", random.index(self.config.tenants)).into(),
-        };
-        let operations =
-            [Operation::Read, Operation::Read, Operation::Describe, Operation::Create, Operation::All];
-        Acl {
-            resource_type: if random.chance(850_000) { ResourceType::Topic } else { ResourceType::Group },
-            pattern,
-            name,
-            principal,
-            host: "*".into(),
-            operation: *random.pick(&operations),
-            permission: if random.chance(300_000) { Permission::Deny } else { Permission::Allow },
+        let resources = resources(&self.config.topics, ledger, random);
+        let mut creations = Vec::new();
+        while creations.len() < 3 {
+            let principal = format!("User:tenant-{}", random.index(self.config.tenants));
+            let api = draw_api(random, &resources);
+            let attempt = Attempt::draw(random, api, &resources, (&principal, &Sessions::default()));
+            let subjects = attempt.subjects(random, &resources);
+            creations
+                .extend(subjects.iter().map(|subject| draw_acl(random, subject, (&principal, HOSTS[0]))));
         }
+        self.rules.extend(creations.iter().map(Binding::of));
+        CreateAclsRequest { creations }.into()
+    }
+
+    fn delete_acls(&mut self) -> Request {
+        let mut filters = Vec::new();
+        for _ in 0..=self.random.below(3) {
+            let index = self.random.index(self.rules.len());
+            filters.push(draw_filter(&mut self.random, &self.rules[index], 500_000));
+        }
+        self.rules.retain(|acl| !filters.iter().any(|filter| acl.matches(filter)));
+        DeleteAclsRequest { filters }.into()
+    }
+
+    /// Sets or removes quotas of entities that no client belongs to.
+    fn alter_quotas(&mut self) -> Request {
+        let random = &mut self.random;
+        let part = |kind: &str, name: Option<&str>| EntityData {
+            entity_type: kind.into(),
+            entity_name: name.map(Into::into),
+        };
+        let rates = ["producer_byte_rate", "consumer_byte_rate"];
+        let (entity, keys) = match random.below(5) {
+            0 => (vec![part("ip", Some(HOSTS[2]))], &["connection_creation_rate"][..]),
+            1 => (vec![part("user", Some("other"))], &rates[..]),
+            2 => (vec![part("client-id", Some("other"))], &rates[..]),
+            3 => (vec![part("user", Some("other")), part("client-id", None)], &rates[..]),
+            _ => (vec![part("client-id", Some("other")), part("user", None)], &rates[..]),
+        };
+        let op = |key: &&str| OpData {
+            key: (*key).into(),
+            value: (*random.pick(&[1e3, 2e3, 3e3])).into(),
+            remove: random.chance(300_000),
+        };
+        let entries = vec![EntryData { entity, ops: keys.iter().map(op).collect() }];
+        AlterClientQuotasRequest { entries, validate_only: random.chance(100_000) }.into()
+    }
+
+    /// Adds, changes or removes credentials of users that never connect.
+    fn alter_users(&mut self) -> Request {
+        let (random, mut request) = (&mut self.random, AlterUserScramCredentialsRequest::default());
+        for name in ["other", "other-2"].map(Str::from) {
+            let mechanism = *random.pick(&[1, 2]);
+            if random.chance(400_000) {
+                request.deletions.push(ScramCredentialDeletion { name, mechanism });
+                continue;
+            }
+            let (salt, iterations) =
+                (Secret::from(&*random.bits().to_string()), *random.pick(&[4_096, 8_192]));
+            let salted_password = Secret::from("password");
+            request.upsertions.push(ScramCredentialUpsertion {
+                name,
+                mechanism,
+                iterations,
+                salt,
+                salted_password,
+            });
+        }
+        request.into()
     }
 
     fn pump(&mut self, now: Time, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
@@ -99,41 +150,32 @@ impl Warden {
         }
         let Some(node) = self.cluster.anyone() else { return };
         self.busy = true;
-        if self.rules.len() >= 3 && self.random.chance(500_000) {
-            let place = self.random.index(self.rules.len());
-            let acl = self.rules.swap_remove(place);
-            let filter = Filter {
-                resource_type: Some(acl.resource_type),
-                pattern: PatternFilter::Exactly(acl.pattern),
-                name: Some(acl.name),
-                principal: Some(acl.principal),
-                host: Some(acl.host),
-                operation: Some(acl.operation),
-                permission: Some(acl.permission),
-            };
-            self.cluster.send(now, node, 3, DeleteAclsRequest { filters: vec![(&filter).into()] }, (), fx);
-        } else {
-            let acl = self.draw();
-            let request = CreateAclsRequest { creations: vec![(&acl).into()] };
-            self.rules.push(acl);
-            self.cluster.send(now, node, 3, request, (), fx);
-        }
+        let (version, request) = match self.random.below(6) {
+            0 => (1, self.alter_quotas()),
+            1 => (0, self.alter_users()),
+            _ if self.rules.len() > self.random.index(20) => (3, self.delete_acls()),
+            _ => (3, self.create_acls(ledger)),
+        };
+        self.cluster.send(now, node, version, request, (), fx);
     }
 
     fn on_answer(&mut self, now: Time, response: &Response, ledger: &mut Ledger) {
         let error = match response {
             Response::CreateAcls(answer) => answer.results.first().map(|result| result.error_code),
             Response::DeleteAcls(answer) => answer.filter_results.first().map(|result| result.error_code),
+            Response::AlterClientQuotas(answer) => answer.entries.first().map(|entry| entry.error_code),
+            Response::AlterUserScramCredentials(answer) => answer.results.first().map(|user| user.error_code),
             response => return self.cluster.answered_amiss(now, &"an ACL change", response, ledger),
         };
         match error.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR) {
-            ErrorCode::NONE => ledger.coverage.hit(Point::AccessChanged),
+            ErrorCode::NONE | ErrorCode::RESOURCE_NOT_FOUND => ledger.coverage.hit(Point::AccessChanged),
             error if error.is_retriable() || error == ErrorCode::NOT_CONTROLLER => {
                 self.cluster.on_error(now, error);
                 self.cluster.change_contact();
             }
             error => {
-                let sentence = format!("an ACL change was rejected with {}", error.name());
+                let sentence =
+                    format!("a change of ACLs, quotas or users was rejected with {}", error.name());
                 ledger.violate(Check::Auth, now, "warden", sentence);
             }
         }

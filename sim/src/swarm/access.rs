@@ -1,11 +1,14 @@
 //! Who may do what.
 
+use klamm_core::config::SecurityProtocol;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::Authorizer;
-use klamm_wire::Str;
+use klamm_core::security::delegation::TokenKey;
+use klamm_wire::{Secret, Str};
 
 use super::MachinePlan;
 use super::topics::TopicPlan;
+use crate::authorization::branch::SECURE_LISTENER;
 use crate::clients::glutton::GluttonConfig;
 use crate::clients::tenant::TenantConfig;
 use crate::clients::warden::WardenConfig;
@@ -41,10 +44,15 @@ pub(super) fn draw(
     let authorizer =
         Authorizer { super_users: [Principal::anonymous(), Principal::user("node")].into(), allow_if_no_acl };
     machines.iter_mut().for_each(|machine| machine.config.authorizer = Some(authorizer.clone()));
+    // The copies of a node that restricted users send every API to have delegation tokens.
+    if let [machine] = machines {
+        machine.config.secured_listeners.insert(SECURE_LISTENER.into(), SecurityProtocol::Ssl);
+        machine.config.delegation.key.get_or_insert_with(|| TokenKey(Secret::from("token-secret")));
+    }
     let until = Time::default().after_ms(chaos_ms);
     let tenants = random.index(3) + 1;
     let warden =
-        WardenConfig { tenants, topics: names.clone(), pause_ms_max: random.scaled(50, 3_000), until };
+        WardenConfig { tenants, topics: names.clone(), pause_ms_max: random.scaled(50, 1_500), until };
     let mut start = || Time::default().after_ms(random.between(100, 2_000));
     let warden = (start(), warden);
     let starts: Vec<Time> = (0..tenants).map(|_| start()).collect();

@@ -7,6 +7,7 @@ use klamm_wire::{ApiKey, ErrorCode, Str};
 
 use super::topics::settings;
 use super::{Gate, message};
+use crate::flaw::Flaw;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
 const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
@@ -82,6 +83,10 @@ fn cluster_operations(gate: &mut Gate<'_>) -> i32 {
 fn list_offsets(gate: &mut Gate<'_>, response: &mut ListOffsetsResponse) {
     for topic in &mut response.topics {
         if !gate.topic(Operation::Describe, &topic.name) {
+            let env = &gate.node.env;
+            if env.image.topic(&topic.name).is_none() && env.config.has_flaw(Flaw::DenialRevealsTopic) {
+                continue;
+            }
             for partition in &mut topic.partitions {
                 *partition = list_offsets_response::ListOffsetsPartitionResponse {
                     partition_index: partition.partition_index,

@@ -1,0 +1,54 @@
+//! META: all nodes have equal metadata at equal offsets, whether they read it from the log or from a snapshot.
+
+use std::sync::Arc;
+
+use klamm_core::image::MetadataImage;
+use klamm_core::sorted::SortedMap;
+use klamm_core::types::Offset;
+
+use crate::describe::plain;
+use crate::network::NodeId;
+
+/// The first image seen at each offset, and its node.
+///
+/// The images are stored without their offset, so that those between two changes share their memory.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Images(SortedMap<Offset, (NodeId, Arc<MetadataImage>)>);
+
+impl Images {
+    /// Compares a node's image with the first one seen at its offset. Returns whether it is the first.
+    ///
+    /// # Errors
+    /// The first difference, as a sentence.
+    pub(crate) fn compare(&mut self, node: NodeId, image: &MetadataImage) -> Result<bool, String> {
+        let (offset, mut image) = (image.offset, image.clone());
+        image.offset = 0;
+        let earlier = self.0.range(..=offset).next_back();
+        let same = earlier.map(|(_, (_, known))| known).filter(|known| ***known == image).cloned();
+        match earlier.filter(|(at, _)| **at == offset) {
+            None => {
+                self.0.insert(offset, (node, same.unwrap_or_else(|| Arc::new(image))));
+                Ok(true)
+            }
+            Some(_) if same.is_some() => Ok(false),
+            Some((_, (first, known))) => Err(format!(
+                "its metadata at offset {offset} differs from what node {first} had at that offset: {}",
+                difference(&image, known)
+            )),
+        }
+    }
+}
+
+fn difference(image: &MetadataImage, known: &MetadataImage) -> String {
+    if image.has_open_transaction() || known.has_open_transaction() {
+        return "a metadata transaction is open".to_owned();
+    }
+    let (own, known) = (image.to_records(), known.to_records());
+    let missing = known.iter().find(|record| !own.contains(record));
+    match (missing, own.iter().find(|record| !known.contains(record))) {
+        (Some(missing), None) => format!("it lacks {}", plain(missing)),
+        (None, Some(extra)) => format!("it also has {}", plain(extra)),
+        (Some(missing), Some(extra)) => format!("it lacks {}, and has {}", plain(missing), plain(extra)),
+        (None, None) => "the difference is in a part that snapshots do not hold".to_owned(),
+    }
+}
