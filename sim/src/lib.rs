@@ -6,6 +6,7 @@
 //! that a seed says all there is to say about a run.
 
 pub mod additions;
+mod authorization;
 pub mod bugs;
 pub mod campaign;
 pub mod checkers;

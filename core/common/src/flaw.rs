@@ -224,6 +224,20 @@ flaws! {
     /// Who has taken more than its quota is told to wait, and served if it does not.
     QuotaIsAdvice = "quota-is-advice",
 
+    // Mixed requests, and the ACLs, quotas and users in the metadata.
+    /// A denied batch is appended all the same if it is not the first of its request.
+    DeniedBatchAppended = "denied-batch-appended",
+    /// ListOffsets reports a forbidden topic that does not exist as unknown, so a denial reveals that a topic exists.
+    DenialRevealsTopic = "denial-reveals-topic",
+    /// A waiting fetch returns records although its permission was revoked in the meantime.
+    WaitingFetchKeepsAccess = "waiting-fetch-keeps-access",
+    /// A deletion of ACLs with a MATCH filter is acknowledged, but leaves prefixed and wildcard ACLs in place.
+    AclDeletionLost = "acl-deletion-lost",
+    /// A metadata snapshot omits client quotas.
+    SnapshotOmitsQuotas = "snapshot-omits-quotas",
+    /// A metadata snapshot omits SCRAM credentials.
+    SnapshotOmitsCredentials = "snapshot-omits-credentials",
+
     // Who may come in.
     /// A login counts for as long as its connection lasts, also when its user is gone.
     LoginOutlivesUser = "login-outlives-user",

@@ -15,6 +15,7 @@ use crate::coordinator::{Hosted, ReplicatedState};
 use crate::edge::{Effect, Effects, ListenerKind};
 use crate::event::Event;
 use crate::figures::{Aside, Histogram, Timeline};
+use crate::flaw::Flaw;
 use crate::image::MetadataImage;
 use crate::log::Read;
 use crate::node::provisional::Provisional;
@@ -282,7 +283,13 @@ impl Node {
         }
         let log = LogView::of(&self.partitions[&METADATA_PARTITION].log);
         let mut cx = self.env.cx(now, fx);
-        if self.metadata.quorum.write_snapshot(&mut cx, log, image.offset, &image.to_records()) {
+        let mut records = image.to_records();
+        records.retain(|record| match record {
+            MetadataRecord::ClientQuota(_) => !cx.config.has_flaw(Flaw::SnapshotOmitsQuotas),
+            MetadataRecord::UserScramCredential(_) => !cx.config.has_flaw(Flaw::SnapshotOmitsCredentials),
+            _ => true,
+        });
+        if self.metadata.quorum.write_snapshot(&mut cx, log, image.offset, &records) {
             self.metadata.bytes_since_snapshot = 0;
         }
     }

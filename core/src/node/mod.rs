@@ -9,6 +9,7 @@ mod agenda;
 mod assignments;
 mod boot;
 mod compaction;
+mod compare;
 mod controller;
 mod controller_registration;
 mod coordinators;

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use klamm_wire::messages::Response;
 
-use crate::connection::{Ending, Ticket};
+use crate::connection::Ticket;
 use crate::disk::{BootOp, Checkpoint, DirIndex, DiskDone, DiskError, DiskStep, Owner};
 use crate::edge::{CloseReason, Effects};
 use crate::event::Reason;
@@ -224,7 +224,7 @@ impl Node {
         let next = self.online_for_partitions().find(|directory| directory.index >= first);
         let Some(dir) = next.map(|directory| directory.index) else {
             self.mark_offline(&mut response);
-            return self.connections.answer(fx, ticket, Ending::Response(response));
+            return self.answer(fx, ticket, response);
         };
         self.directories[usize::from(dir)].after_next_log_starts.push((ticket, response));
         self.write_checkpoint(now, fx, dir, Checkpoint::LogStartOffset);

@@ -219,6 +219,8 @@ pub struct UserFacts {
 /// The memory of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Ledger {
+    /// ACLs, quotas, users and metadata images.
+    pub(crate) access: crate::checkers::access::AccessFacts,
     /// Topics by name, the workload's and others.
     pub topics: BTreeMap<Str, TopicFacts>,
     /// Partitions of the workload.

@@ -29,8 +29,6 @@ pub(crate) struct Process {
     pub(crate) outstanding: Outstanding,
     /// What tenants want of it.
     pub(crate) tenants: Tenants,
-    /// How often the access rules that it knows have changed.
-    pub(crate) rules_changed: u64,
     pub(crate) marks: Marks,
     /// How often its disk had been damaged before the current pass of its scrubber began.
     pub(crate) damage_before_scrub: u64,
@@ -63,7 +61,6 @@ impl Process {
             stopping: false,
             outstanding: Outstanding::default(),
             tenants: Tenants::default(),
-            rules_changed: 0,
             marks: Marks::default(),
             damage_before_scrub: 0,
             broker_epoch: None,

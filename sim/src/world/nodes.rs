@@ -119,11 +119,9 @@ impl World {
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
             trace.line(time, Some(index), format!("<- {}", crate::describe::input(&input, &self.machines)));
         }
-        let (asked, checks_causes) = (self.question(index, &input), self.checks_causes());
+        self.before_input(index, &input);
+        let checks_causes = self.checks_causes();
         let Some(process) = &mut self.machines[index].process else { return };
-        if let Some((id, correlation_id, question, views)) = asked {
-            process.tenants.asked(id, correlation_id, question, views);
-        }
         match &input {
             Input::Request(id, request) => {
                 process.outstanding.asked(time, *id, request.header.correlation_id);
@@ -176,6 +174,7 @@ impl World {
             effects.clear();
         }
         self.note_metadata(index);
+        self.check_image(index);
         for effect in effects.drain(..) {
             self.perform(index, effect);
         }

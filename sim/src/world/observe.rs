@@ -26,9 +26,6 @@ impl World {
         let machine = &mut self.machines[index];
         let Some(process) = &mut machine.process else { return };
         process.marks.observe(&mut self.ledger, now, event);
-        if let Observation::AccessRules { .. } = event {
-            process.rules_changed += 1;
-        }
         if *event == Observation::Ready {
             process.ready = true;
             machine.refusals = 0;

@@ -32,6 +32,8 @@ pub(crate) struct DelayedShareOffsets {
     /// Groups that were described or refused, in order, with their topics.
     pub(crate) groups: Vec<(Str, ErrorCode)>,
     pub(crate) partitions: SortedMap<SharePartitionKey, Place>,
+    /// Partitions that do not exist. Their topics have no id, so several may have the same key.
+    pub(crate) unknown: Vec<(SharePartitionKey, Place)>,
     /// Answers that have not come yet.
     pub(crate) left: usize,
     /// Where the group is to go on, for an AlterShareGroupOffsets.
@@ -167,7 +169,8 @@ fn by_topic<T>(
 
 impl DelayedShareOffsets {
     fn describe(self) -> Response {
-        let Self { groups, partitions, .. } = self;
+        let Self { groups, partitions, unknown, .. } = self;
+        let partitions: Vec<_> = partitions.into_iter().chain(unknown).collect();
         let group = |(group_id, error_code): (Str, ErrorCode)| {
             let here = partitions.iter().filter(|(key, _)| key.group == group_id);
             let here = here.map(|(key, place)| (key.partition, place.clone()));
@@ -197,7 +200,8 @@ impl DelayedShareOffsets {
     }
 
     fn alter(self) -> Response {
-        let partitions = self.partitions.into_iter().map(|(key, place)| (key.partition, place));
+        let partitions =
+            self.partitions.into_iter().chain(self.unknown).map(|(key, place)| (key.partition, place));
         let topics = by_topic(partitions, |partition_index, place| AlterShareGroupOffsetsResponsePartition {
             partition_index,
             error_code: place.error,
