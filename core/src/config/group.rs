@@ -282,8 +282,12 @@ fn bounds(config: &Config, name: &str) -> Option<[(&'static str, i64); 2]> {
 fn check_bounds(config: &Config, name: &str, value: &Value) -> Result<(), ConfigError> {
     let Some([(min_key, min), (max_key, max)]) = bounds(config, name) else { return Ok(()) };
     let reason = match value.number() {
-        value if value < min => format!("{value} is below {min_key}, which is {min}"),
-        value if value > max => format!("{value} is above {max_key}, which is {max}"),
+        value if crate::probe::reached(min_key, value < min) => {
+            format!("{value} is below {min_key}, which is {min}")
+        }
+        value if crate::probe::reached(max_key, value > max) => {
+            format!("{value} is above {max_key}, which is {max}")
+        }
         _ => return Ok(()),
     };
     Err(ConfigError::value(name, reason))

@@ -44,6 +44,10 @@ impl ConfigLayers<'_> {
             }
         }
         if resolved.flush_messages < i64::MAX || resolved.flush_ms < i64::MAX {
+            if resolved.flush_policy == FlushPolicy::Written {
+                crate::probe::reached("flush.messages", resolved.flush_messages < i64::MAX);
+                crate::probe::reached("flush.ms", resolved.flush_ms < i64::MAX);
+            }
             resolved.flush_policy = FlushPolicy::Synced;
         }
         resolved
