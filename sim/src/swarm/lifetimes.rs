@@ -2,6 +2,7 @@
 //! somebody may still come back for them.
 
 use super::MachinePlan;
+use super::limits::{has_no_members, has_no_transactions};
 use super::workload::Workload;
 use crate::faults;
 use crate::random::Stream;
@@ -9,8 +10,8 @@ use crate::random::Stream;
 /// So long offsets are kept at most, in milliseconds, where things are forgotten within seconds.
 const SHORT_OFFSETS_MS: u64 = 10_000;
 
-/// Draws the lifetimes, which are short by `chance`. Then all clocks are right: a coordinator that is minutes ahead of the one before would
-/// forget everything at once.
+/// Draws the lifetimes, which are short by `chance`. If clients of the workload rely on them, all clocks are right: a coordinator that is
+/// minutes ahead of the one before would forget everything at once.
 pub(super) fn draw(
     random: &mut Stream,
     machines: &mut [MachinePlan],
@@ -25,9 +26,16 @@ pub(super) fn draw(
     if !is_short || workload.pipelines.is_some() || workload.bookkeeper.is_some() {
         return;
     }
-    keep_clocks(faults);
+    // Nothing that the tester leaves behind is needed again.
+    let is_unused = workload.committers.is_empty()
+        && has_no_members(workload, machines)
+        && has_no_transactions(workload, machines);
+    let (offsets_ms, ids_ms) = if is_unused { (offsets_ms / 2, ids_ms / 8) } else { (offsets_ms, ids_ms) };
+    if !is_unused {
+        keep_clocks(faults);
+        machines.iter_mut().for_each(|machine| machine.clock.1 = 0);
+    }
     for machine in machines {
-        machine.clock.1 = 0;
         machine.config.offsets_retention_ms = offsets_ms;
         machine.config.transactional_id_expiration_ms = ids_ms;
     }

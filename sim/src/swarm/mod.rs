@@ -11,6 +11,7 @@ mod copies;
 mod focus;
 mod groups;
 mod lifetimes;
+mod limits;
 mod logins;
 mod operators;
 mod pipelines;
@@ -275,6 +276,10 @@ impl Plan {
                 access::draw(&mut Stream::new(seed, "access"), &mut machines, &workload.topics, chaos_ms);
         }
         (focus.workload)(&mut Stream::new(seed, "focus of the workload"), &mut workload);
+        let tester = &mut Stream::new(seed, "tester in the plan");
+        let has_tester = focus.has(tester, ClientKind::Tester) || tester.chance(limits::TESTER_CHANCE);
+        limits::draw(seed, &mut machines, &mut workload, has_tester && mix != Mix::OneCopy);
+        machines.iter_mut().for_each(|machine| calm(&mut machine.config));
         workload.limit(cuts.records.unwrap_or(u32::MAX));
         let mut faults = draw_faults(&mut Stream::new(seed, "fault mix"), (mix, focus), machines.len());
         lifetimes::draw(

@@ -153,6 +153,25 @@ impl Plan {
         if self.has_lister() {
             writeln!(f, "  a client that lists offsets")?;
         }
+        for (key, value) in &workload.limits.keys {
+            writeln!(f, "  small limit: {key}={value}")?;
+        }
+        for (topic, chance) in &workload.limits.timestamps {
+            writeln!(
+                f,
+                "  {} % of the timestamps in {topic} lie in the past or the future",
+                chance / 10_000
+            )?;
+        }
+        if let Some((_, config)) = &workload.limits.tester {
+            let settings = config.topic.configs.iter().map(|(name, value)| format!(" {name}={value}"));
+            writeln!(
+                f,
+                "  a tester of limits, with topic {}:{}",
+                config.topic.name,
+                settings.collect::<String>()
+            )?;
+        }
         if let Some((_, config)) = &workload.bookkeeper {
             writeln!(f, "  a bookkeeper, timeout {} ms", config.timeout_ms)?;
         }

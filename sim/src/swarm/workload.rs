@@ -5,6 +5,7 @@ use klamm_core::types::TopicPartition;
 
 use super::access::Access;
 use super::focus::{ClientKind, Focus};
+use super::limits::SmallLimits;
 use super::logins::Guests;
 use super::pipelines::{self, Pipelines};
 use super::topics::TopicPlan;
@@ -28,6 +29,7 @@ use crate::clients::reader::{Reader, ReaderConfig};
 use crate::clients::sender::{Sender, SenderConfig};
 use crate::clients::sharer::{Sharer, SharerConfig};
 use crate::clients::tenant::Tenant;
+use crate::clients::tester::Tester;
 use crate::clients::transactor::{Transactor, TransactorConfig};
 use crate::clients::voters::{VoterConfig, VoterOperator};
 use crate::clients::warden::Warden;
@@ -61,6 +63,7 @@ pub(super) struct Workload {
     pub(super) juggler: Option<(Time, JugglerConfig)>,
     pub(super) pipelines: Option<Pipelines>,
     pub(super) bookkeeper: Option<(Time, BookkeeperConfig)>,
+    pub(super) limits: SmallLimits,
     /// Those who have to log in.
     pub(super) guests: Option<Guests>,
     pub(super) access: Option<Access>,
@@ -194,6 +197,7 @@ impl Workload {
             juggler,
             pipelines,
             bookkeeper,
+            limits: SmallLimits::default(),
             guests: None,
             access: None,
         }
@@ -218,6 +222,9 @@ impl Workload {
     /// Nobody sends more records, or begins more transactions.
     pub(super) fn limit(&mut self, most: u32) {
         self.limit_producers(most);
+        if let Some((_, tester)) = &mut self.limits.tester {
+            tester.requests = tester.requests.min(most.saturating_mul(8));
+        }
         self.transactors
             .iter_mut()
             .for_each(|(_, config)| config.transactions = config.transactions.min(most));
@@ -277,6 +284,7 @@ impl Plan {
                 ledger.partitions[id].is_compacted = topic.is_compacted;
             }
         }
+        ledger.timestamps = self.timestamps(ledger);
         let brokers = self.brokers();
         let mut clients: Vec<Box<dyn SimClient>> = Vec::new();
         clients.push(Box::new(Admin::new(self.luck, Time::default(), &brokers, admin.clone())));
@@ -343,6 +351,9 @@ impl Plan {
             clients.push(Box::new(Bookkeeper::new(self.luck, *start, &brokers, config.clone())));
         }
         clients.extend(self.fencing_clients());
+        if let Some((start, config)) = &self.workload.limits.tester {
+            clients.push(Box::new(Tester::new(self.luck, *start, &brokers, config.clone())));
+        }
         if let Some(Guests { porter: (start, config), guests }) = guests {
             ledger.users = vec![UserFacts::default(); config.users.len()];
             clients.push(Box::new(Porter::new(self.luck, *start, &brokers, config.clone())));
