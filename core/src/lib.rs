@@ -44,5 +44,5 @@ pub use group::topic_pattern_fault;
 pub use klamm_client as client;
 pub(crate) use klamm_common::rng;
 pub use klamm_common::rng::Rng;
-pub use klamm_common::{flaw, sorted, time};
+pub use klamm_common::{flaw, probe, sorted, time};
 pub use quorum::bootstrap_file;

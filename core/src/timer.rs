@@ -80,6 +80,31 @@ pub(crate) enum Timer {
     Controller(ControllerTimer),
 }
 
+impl Timer {
+    /// The configuration key that takes effect when this timer fires, if there is exactly one.
+    pub(crate) fn key(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::Checkpoint(_) => "log.flush.offset.checkpoint.interval.ms",
+            Self::SyncedOffsets(_) => "klamm.synced.offset.checkpoint.interval.ms",
+            Self::Retention => "log.retention.check.interval.ms",
+            Self::Compaction => "log.cleaner.backoff.ms",
+            Self::DeleteFiles(_) => "file.delete.delay.ms",
+            Self::OffsetExpiry(_) => "offsets.retention.check.interval.ms",
+            Self::TransactionTimeouts(_) => "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+            Self::TransactionalIds(_) => "transaction.remove.expired.transaction.cleanup.interval.ms",
+            Self::Verification => "add.partitions.to.txn.retry.backoff.ms",
+            Self::ShareLocks(_) => "group.share.record.lock.duration.ms",
+            Self::Forward | Self::AlterPartition | Self::Directories => "controller.quorum.retry.backoff.ms",
+            Self::MetadataSnapshot => "metadata.log.max.snapshot.interval.ms",
+            Self::Controller(ControllerTimer::PreferredLeaders) => "leader.imbalance.check.interval.seconds",
+            Self::Controller(ControllerTimer::UncleanElections) => "unclean.leader.election.interval.ms",
+            Self::Controller(ControllerTimer::Tokens) => "delegation.token.expiry.check.interval.ms",
+            Self::Controller(ControllerTimer::Idle) => "metadata.max.idle.interval.ms",
+            _ => return None,
+        })
+    }
+}
+
 /// What the active controller does by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum ControllerTimer {

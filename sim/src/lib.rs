@@ -38,6 +38,7 @@ pub mod scenario;
 pub mod score;
 pub mod search;
 pub mod session;
+pub mod settings;
 pub mod shrink;
 pub mod swarm;
 pub mod trace;

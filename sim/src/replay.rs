@@ -123,6 +123,7 @@ mod tests {
             failure: Some(violation.clone()),
             coverage: Coverage::default(),
             asked: klamm_core::flaw::Asked::default(),
+            settings: crate::settings::EffectiveSettings::default(),
             decisions: vec![crate::faults::Decision {
                 time: Time(3),
                 fault: 1,

@@ -9,6 +9,7 @@ use crate::campaign::{CampaignOptions, Failure, Summary};
 use crate::coverage::Point;
 use crate::faults::TABLE;
 use crate::run::{AUDIT_POWER_LOSS, Options};
+use crate::settings::SettingCounts;
 use crate::swarm::{SWARM, Size};
 
 /// A campaign from which "never reached" means something.
@@ -72,6 +73,18 @@ impl Report<'_> {
         } else {
             self.summary.coverage.never().collect()
         }
+    }
+
+    /// In how many runs each duration and size of the configuration took effect.
+    pub fn settings(&self) -> SettingCounts {
+        SettingCounts::of(self.summary.rows.values().map(|row| &row.settings))
+    }
+
+    /// A line with the settings that never took effect, if there are any, and enough runs for that to mean something.
+    pub fn settings_without_effect(&self) -> Option<String> {
+        let never = self.settings().never();
+        (self.summary.runs.len() >= ENOUGH_SEEDS && !never.is_empty())
+            .then(|| format!("never took effect: {}", never.join(", ")))
     }
 
     /// Whether somebody has taken the place of a leader.
@@ -151,6 +164,8 @@ impl Report<'_> {
         for (name, count) in self.summary.waivers.with_unused().iter() {
             let _ = writeln!(text, "  {name:<32} {count:>9}");
         }
+        let _ = write!(text, "\nsettings (runs in which they took effect)\n{}", self.settings().text());
+        text.extend(self.settings_without_effect().map(|line| format!("  {line}\n")));
         text.push_str("\nreached (times)\n");
         for point in Point::ALL {
             let _ = writeln!(text, "  {:<32} {:>9}", point.slug(), self.summary.coverage.count(*point));
@@ -204,6 +219,7 @@ impl Report<'_> {
         let strikes =
             TABLE.iter().zip(&summary.strikes).map(|(kind, count)| format!("\"{}\":{count}", kind.name));
         let _ = write!(json, ",\"faults\":{{{}}}", strikes.collect::<Vec<_>>().join(","));
+        let _ = write!(json, ",\"settings\":{}", self.settings().json());
         let _ = write!(json, ",\"pairs\":{}", pairs::json(summary));
         let _ = write!(json, ",\"failovers\":{}", failovers::json(&summary.failovers));
         let _ = write!(json, ",\"waivers\":{}", summary.waivers.with_unused().json());

@@ -481,6 +481,9 @@ fn print_report(report: &Report<'_>, directory: Option<&Path>, context: &Context
         );
         print_text(&report.failovers());
     }
+    if let Some(line) = report.settings_without_effect() {
+        print_line(&line);
+    }
     let never = report.never_reached();
     if !never.is_empty() {
         let names: Vec<&str> = never.iter().map(|point| point.slug()).collect();

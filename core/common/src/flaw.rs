@@ -164,6 +164,20 @@ flaws! {
     /// A log is cut where histories part, although compaction has taken what lies below because of what lies above.
     CutBelowCompaction = "cut-below-compaction",
 
+    // Retention and expiry.
+    /// Retention compares the timestamp of a segment's first batch with `retention.ms`, not its largest timestamp.
+    RetentionByFirstTimestamp = "retention-by-first-timestamp",
+    /// Compaction gives tombstones and transaction markers a delete horizon without `delete.retention.ms`.
+    TombstoneRemovedEarly = "tombstone-removed-early",
+    /// The state of a producer expires although its transaction is open.
+    ProducerExpiresInTransaction = "producer-expires-in-transaction",
+    /// The offsets of an empty group expire by the time of their commit, not by the time at which the group became empty.
+    OffsetsExpireFromCommit = "offsets-expire-from-commit",
+    /// A transactional id whose last transaction was aborted never expires.
+    AbortedIdNeverExpires = "aborted-id-never-expires",
+    /// Only the largest timestamp of a batch is compared with the topic's limits.
+    OldTimestampAccepted = "old-timestamp-accepted",
+
     // Clients.
     /// A producer that is not idempotent puts a batch that has to be repeated behind the others.
     RetryReorders = "retry-reorders",

@@ -10,6 +10,7 @@ extern crate std;
 
 pub mod epochs;
 pub mod flaw;
+pub mod probe;
 pub mod quota;
 pub mod rng;
 pub mod security;

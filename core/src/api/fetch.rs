@@ -285,7 +285,7 @@ fn is_too_fast(cx: &Cx<'_>, throttles: &mut Throttles, partition: &Partition, re
         return false;
     }
     let bound = throttle_bound(cx.image, cx.config.node_id, LEADER_RATE);
-    throttles.leader.exceeds(cx.now.monotonic, bound)
+    crate::probe::reached(LEADER_RATE, throttles.leader.exceeds(cx.now.monotonic, bound))
 }
 
 fn is_throttled(config: &Config, partition: &Partition) -> bool {

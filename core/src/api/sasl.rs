@@ -375,6 +375,7 @@ fn refuse(
     if delay_ms <= 0 {
         return on_refused(node, fx, call.ticket, response);
     }
+    crate::probe::took_effect("connection.failed.authentication.delay.ms");
     node.delayed.park(call.ticket, Delayed::Refusal(response));
     node.env.timers.arm(Timer::Request(call.ticket), now.monotonic.after_ms(delay_ms));
 }

@@ -74,6 +74,7 @@ fn age(config: &Config, group: &Group) -> Option<Age> {
             Some(Age::Commit)
         }
         (None, _) => Some(Age::Commit),
+        (Some(_), Phase::Empty) if config.has_flaw(Flaw::OffsetsExpireFromCommit) => Some(Age::Commit),
         (Some(_), Phase::Empty) => Some(Age::Emptied(group.state_timestamp)),
         (Some(_), Phase::Stable) if group.subscribed_topics().is_some() => Some(Age::Commit),
         _ => None,

@@ -127,6 +127,7 @@ impl ClassicTurn<'_, '_> {
         if delay_ms == 0 {
             self.complete_join();
         } else {
+            crate::probe::took_effect("group.initial.rebalance.delay.ms");
             self.arm_rebalance(delay_ms);
         }
     }

@@ -175,9 +175,12 @@ impl Log {
         }
         let limit = u64::try_from(self.config.segment_bytes).unwrap_or(0);
         let offset_fits = i32::try_from(header.last_offset() - segment.base).is_ok();
-        segment.size + header.size() as u64 > limit
+        crate::probe::reached("segment.bytes", segment.size + header.size() as u64 > limit)
             || !offset_fits
-            || self.active.index.is_full(usize::try_from(self.config.segment_index_bytes).unwrap_or(0))
+            || crate::probe::reached(
+                "segment.index.bytes",
+                self.active.index.is_full(usize::try_from(self.config.segment_index_bytes).unwrap_or(0)),
+            )
             || self.is_due(segment, cx.now.wall_ms, Some(header.max_timestamp))
     }
 
@@ -191,7 +194,9 @@ impl Log {
             (Some(first), Some(timestamp)) if first >= 0 => timestamp.saturating_sub(first),
             _ => now_ms.saturating_sub(segment.created_ms),
         };
-        age > limit
+        crate::probe::reached("segment.jitter.ms", age > limit && age <= self.config.segment_ms.min(longest));
+        let key = if longest < self.config.segment_ms { "max.compaction.lag.ms" } else { "segment.ms" };
+        crate::probe::reached(key, age > limit)
     }
 
     /// Closes the active segment and begins one at `base`, the offset of the next batch.

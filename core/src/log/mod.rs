@@ -407,6 +407,7 @@ impl Log {
 
     /// Forgets producers that have been silent for `producer.id.expiration.ms`.
     pub(crate) fn expire_producers(&mut self, cx: &Cx<'_>) {
+        self.producers.expire_in_transaction(cx);
         self.producers.expire(cx.now.wall_ms, cx.config.producer_id_expiration_ms);
     }
 

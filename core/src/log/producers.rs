@@ -329,6 +329,16 @@ impl ProducerStates {
         });
     }
 
+    /// Forgets silent producers with their open transactions, for [`Flaw::ProducerExpiresInTransaction`].
+    pub(super) fn expire_in_transaction(&mut self, cx: &Cx<'_>) {
+        let oldest_ms = cx.now.wall_ms.saturating_sub(cx.config.producer_id_expiration_ms);
+        self.open.retain(|_, id| {
+            let is_silent = self.by_id.get(id).is_some_and(|state| state.seen_ms <= oldest_ms);
+            let expires = is_silent && cx.config.has_flaw(Flaw::ProducerExpiresInTransaction);
+            !(expires && self.by_id.remove(id).is_some())
+        });
+    }
+
     /// Forgets producers all of whose records lie below an offset, for [`Flaw::ProducerStateDiesWithLog`](crate::flaw::Flaw).
     pub(super) fn forget_below(&mut self, offset: Offset) {
         let is_there = |batch: &RecentBatch| batch.last_offset >= offset;

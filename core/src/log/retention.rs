@@ -61,7 +61,7 @@ impl Log {
             self.maybe_sync(cx);
         }
         if self.config.cleanup_policy.delete {
-            let by_time = self.end_of_outdated(now_ms, high_watermark);
+            let by_time = self.end_of_outdated(cx, high_watermark);
             let limit = self.recovery_point().max(self.log_start_offset);
             assert!(by_time <= limit, "retention must not delete records that are not synced");
             self.raise_log_start(cx, by_time, LogStartCause::RetentionTime);
@@ -83,12 +83,14 @@ impl Log {
             .take_while(move |(_, end)| *end <= high_watermark && *end <= self.recovery_point())
     }
 
-    fn end_of_outdated(&self, now_ms: i64, high_watermark: Offset) -> Offset {
+    fn end_of_outdated(&self, cx: &Cx<'_>, high_watermark: Offset) -> Offset {
         if self.config.retention_ms < 0 {
             return self.log_start_offset;
         }
         let outdated = self.removable(high_watermark).take_while(|(segment, _)| {
-            now_ms.saturating_sub(segment.age_timestamp()) > self.config.retention_ms
+            let is_old = |timestamp| cx.now.wall_ms.saturating_sub(timestamp) > self.config.retention_ms;
+            is_old(segment.age_timestamp())
+                || is_old(segment.oldest_timestamp()) && cx.config.has_flaw(Flaw::RetentionByFirstTimestamp)
         });
         outdated.last().map_or(self.log_start_offset, |(_, end)| end)
     }

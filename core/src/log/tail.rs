@@ -76,6 +76,7 @@ impl TailMemory {
             let (log, kept, bytes) =
                 account.oldest_first.pop_front().expect("memory that is in use has entries to evict");
             if evict(log, kept) {
+                crate::probe::took_effect("klamm.tail.memory.bytes");
                 account.used -= bytes;
             } else {
                 account.oldest_first.push_back((log, kept, bytes));

@@ -214,6 +214,7 @@ impl Node {
                 // There is a controller, and it has not finished.
                 ErrorCode::NONE if self.lifecycle.is_leaving() => self.lifecycle.answered_at = now.monotonic,
                 ErrorCode::NONE => {
+                    crate::probe::took_effect("broker.heartbeat.interval.ms");
                     self.lifecycle.next_at =
                         now.monotonic.after_ms(self.env.config.broker_heartbeat_interval_ms.max(1));
                 }

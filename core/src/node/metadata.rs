@@ -264,6 +264,7 @@ impl Node {
         self.maybe_register_controller(now, fx);
         self.on_image_of_lifecycle(now, fx);
         if self.metadata.bytes_since_snapshot >= self.env.config.metadata_snapshot_bytes {
+            crate::probe::took_effect("metadata.log.max.record.bytes.between.snapshots");
             self.write_metadata_snapshot(now, fx);
         }
     }

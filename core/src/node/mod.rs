@@ -35,6 +35,7 @@ mod quorum;
 mod quotas;
 mod readiness;
 mod replication;
+mod retained;
 mod scrub;
 mod settle;
 pub(crate) mod shares;

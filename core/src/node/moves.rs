@@ -298,7 +298,7 @@ impl Node {
             return false;
         }
         let bound = throttle_bound(&self.env.image, self.env.config.node_id, DIRECTORY_RATE);
-        self.throttles.directories.exceeds(now.monotonic, bound)
+        crate::probe::reached(DIRECTORY_RATE, self.throttles.directories.exceeds(now.monotonic, bound))
     }
 
     fn pause_move(&mut self, now: Now, id: TopicIdPartition) {

@@ -47,6 +47,7 @@ impl Node {
                 self.opening_queue.under_way.insert(id);
             }
         }
+        crate::probe::reached("klamm.logs.opened.at.once", !self.opening_queue.waiting.is_empty());
     }
 
     /// A log is open, or never will be.

@@ -98,6 +98,9 @@ impl Node {
     /// The oldest request of a channel may be late.
     pub(crate) fn on_channel_timer(&mut self, now: Now, fx: &mut Effects, channel: Channel) {
         let lost = self.peers.expire(&mut self.env.cx(now, fx), channel);
+        let is_quorum = matches!(channel.purpose, Purpose::Quorum | Purpose::Metadata);
+        let key = if is_quorum { "controller.quorum.request.timeout.ms" } else { "request.timeout.ms" };
+        crate::probe::reached(key, !lost.is_empty());
         if channel.node == self.env.config.node_id && !lost.is_empty() {
             self.forget_own_connection(channel);
         }

@@ -119,6 +119,7 @@ impl Node {
         if self.scrubber.queue.is_empty() {
             return self.end_scrub_pass(now, fx);
         }
+        crate::probe::took_effect("klamm.scrub.bytes.per.second");
         let rate = self.env.config.scrub_bytes_per_second.max(1);
         let cost = bytes.max(READ_COST_MIN.min(rate));
         self.arm_scrub(now, i64::try_from((cost * 1_000).div_ceil(rate)).unwrap_or(i64::MAX));

@@ -141,6 +141,7 @@ impl Node {
     pub(crate) fn expire(&mut self, now: Now, fx: &mut Effects) {
         while self.phase != Phase::Halted {
             let Some(timer) = self.env.timers.pop_due(now.monotonic) else { return };
+            timer.key().into_iter().for_each(crate::probe::took_effect);
             self.fire(now, fx, timer);
         }
     }

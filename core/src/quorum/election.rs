@@ -259,6 +259,7 @@ impl Quorum {
             let election = ElectionState { leader: Some(turn.cx.config.node_id), ..self.election };
             self.take_step(turn, Role::Leader(leader), election);
         } else if candidate.election_deadline <= turn.cx.now.monotonic {
+            crate::probe::took_effect("controller.quorum.election.timeout.ms");
             self.stand(turn);
         } else {
             self.ask_for_votes(turn, false);

@@ -206,6 +206,7 @@ impl Quorum {
         match order.iter().position(|key| key.fits(me)) {
             Some(0) => 0,
             Some(place) => {
+                crate::probe::took_effect("controller.quorum.election.backoff.max.ms");
                 let halvings = u32::try_from(order.len() - 1 - place).unwrap_or(u32::MAX);
                 longest.checked_shr(halvings).unwrap_or(0)
             }

@@ -130,6 +130,7 @@ impl Quorum {
         self.maybe_vote_again(turn);
         let may_stand = self.may_stand(turn.cx);
         if is_late && may_stand && !self.is_stopping {
+            crate::probe::took_effect("controller.quorum.fetch.timeout.ms");
             self.stand(turn);
             return true;
         }

@@ -139,7 +139,9 @@ impl Partition {
         let earliest = cx.now.wall_ms.saturating_sub(self.config.timestamp_before_max_ms);
         let latest = cx.now.wall_ms.saturating_add(self.config.timestamp_after_max_ms);
         let allowed = |timestamp: i64| timestamp == -1 || (earliest..=latest).contains(&timestamp);
-        if allowed(facts.min_timestamp) && allowed(facts.max_timestamp) {
+        if allowed(facts.max_timestamp)
+            && (allowed(facts.min_timestamp) || cx.config.has_flaw(Flaw::OldTimestampAccepted))
+        {
             return Ok(());
         }
         let records = offending(view, |timestamp, _| {

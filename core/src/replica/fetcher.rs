@@ -35,6 +35,7 @@ const BACKOFF_MS_MIN: i64 = 10;
 
 /// How long something rests that was left alone for so long before.
 fn next_backoff(last_ms: i64, max_ms: i64) -> i64 {
+    crate::probe::reached("replica.fetch.backoff.ms", last_ms >= max_ms / 2);
     last_ms.saturating_mul(2).max(BACKOFF_MS_MIN).min(max_ms)
 }
 
@@ -187,6 +188,7 @@ impl Fetcher {
                 Readiness::Waiting => return None,
                 // Looked at with every fetch of the others, and without others after the backoff.
                 Readiness::Throttled => {
+                    crate::probe::took_effect(crate::config::FOLLOWER_RATE);
                     self.retry_throttled_at = Some(now.after_ms(config.replica_fetch_backoff_ms.max(1)));
                     (*id, None, false)
                 }

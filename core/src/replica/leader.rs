@@ -389,6 +389,7 @@ impl Leader {
         if rest.len() == self.state.isr.len() {
             return false;
         }
+        crate::probe::took_effect("replica.lag.time.max.ms");
         assert!(rest.contains(&self.node_id), "a leader must not remove itself from the ISR");
         let isr = rest.into_iter().map(|id| (id, self.broker_epoch(cx, id))).collect();
         self.propose(isr);

@@ -160,6 +160,7 @@ impl FetchSessions {
         if self.sessions.len() < usize::try_from(slots).unwrap_or(usize::MAX) {
             return true;
         }
+        crate::probe::took_effect("max.incremental.fetch.session.cache.slots");
         let oldest = self.sessions.iter().min_by_key(|(id, session)| (session.last_used, **id));
         let is_idle = |(_, session): &(&i32, &Session)| session.last_used.after_ms(EVICTION_MS) <= now;
         let goes = oldest.filter(is_idle).or_else(|| {

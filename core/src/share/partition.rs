@@ -275,6 +275,7 @@ impl SharePartition {
         }
         let available = self.runs.iter().find(|(_, run)| run.is_available()).map(|(first, _)| *first);
         let has_room = self.end_offset - self.start_offset < i64::from(locks_max);
+        crate::probe::reached("group.share.partition.max.record.locks", !has_room);
         available.or_else(|| has_room.then_some(self.end_offset))
     }
 
@@ -565,5 +566,6 @@ impl SharePartition {
 
 /// What a record becomes that a member gives back: it is archived when it was given as often as it may be.
 fn released(deliveries: i16, deliveries_max: i16) -> Outcome {
+    crate::probe::reached("group.share.delivery.count.limit", deliveries >= deliveries_max);
     if deliveries >= deliveries_max { Outcome::Archived } else { Outcome::Available }
 }

@@ -140,7 +140,10 @@ impl TransactionShard {
         let (now_ms, expiration_ms) = (cx.now.wall_ms, cx.config.transactional_id_expiration_ms);
         self.arm_forgetting(cx);
         let unused = |transaction: &Transaction| {
-            transaction.state.is_idle() && now_ms.saturating_sub(transaction.last_update_ms) >= expiration_ms
+            transaction.state.is_idle()
+                && now_ms.saturating_sub(transaction.last_update_ms) >= expiration_ms
+                && !(transaction.state == State::CompleteAbort
+                    && cx.config.has_flaw(Flaw::AbortedIdNeverExpires))
         };
         let ids = self.transactions.iter().filter(|(_, transaction)| unused(transaction));
         let ids: Vec<_> = ids.map(|(id, _)| id).take(RECORDS_PER_STEP).collect();

@@ -90,6 +90,19 @@ fn base_offset_and_leader_epoch_lie_outside_the_checksum() {
     assert_eq!(written.after_prefix(), batch.after_prefix());
 }
 
+/// Goal: a record without a timestamp does not hide an old one from `message.timestamp.before.max.ms`.
+#[test]
+fn the_lowest_timestamp_ignores_records_without_one() {
+    for (timestamps, lowest) in [([-1, 5, 9], 5), ([5, -1, 9], 5), ([9, 5, -1], 5), ([-1, -1, -1], -1)] {
+        let mut builder = BatchBuilder::new(Codec::None);
+        for timestamp in timestamps {
+            builder.append(timestamp, None, None, &[]);
+        }
+        let found = inspect(&view(&builder.build().unwrap()), LIMIT).unwrap();
+        assert_eq!(found.min_timestamp, lowest, "{timestamps:?}");
+    }
+}
+
 /// Goal: on a topic with log append time every record has the broker's time. Source: KIP-32.
 #[test]
 fn log_append_time_sets_bit_maximum_and_checksum() {

@@ -19,6 +19,7 @@ use crate::hash::Digest;
 use crate::ledger::{Excuse, RecordCounts, Tally};
 use crate::report::quoted;
 use crate::run::{Options, Outcome};
+use crate::settings::EffectiveSettings;
 use crate::swarm::Size;
 use crate::waivers::WaiverCounts;
 
@@ -45,6 +46,8 @@ pub struct Row {
     pub strikes: Vec<(usize, u64)>,
     /// What was reached, and how often.
     pub points: Vec<(Point, u32)>,
+    /// The durations and sizes of the configuration that took effect.
+    pub settings: EffectiveSettings,
     /// How long it took until somebody else served when a leader had ended.
     pub failovers: Failovers,
 }
@@ -70,6 +73,7 @@ impl Row {
             strikes: strikes.into_iter().collect(),
             points: hit.map(|(point, count)| (point, u32::try_from(count).unwrap_or(u32::MAX))).collect(),
             failovers: outcome.failovers.clone(),
+            settings: outcome.settings.clone(),
         }
     }
 
@@ -93,6 +97,7 @@ impl Row {
             failure: self.failure.clone(),
             coverage,
             asked: Asked::default(),
+            settings: self.settings.clone(),
             decisions: strikes.map(decision).collect(),
             records: self.records,
             counts: self.counts,
@@ -122,6 +127,7 @@ impl Row {
                 time.0
             );
         }
+        let _ = write!(line, ",\"settings\":{}", self.settings.json());
         let strikes = self.strikes.iter().map(|(fault, count)| format!("\"{}\":{count}", TABLE[*fault].name));
         let points = self.points.iter().map(|(point, count)| format!("\"{point}\":{count}"));
         let _ = writeln!(
@@ -182,6 +188,7 @@ impl Row {
             strikes,
             points,
             failovers,
+            settings: EffectiveSettings::from_json(&value["settings"]),
         })
     }
 }
@@ -298,7 +305,12 @@ impl Merged {
                 // A row of an earlier version has less exact counts.
                 Some(known)
                     if *known
-                        != (Row { counts: known.counts, waivers: known.waivers.clone(), ..row.clone() }) =>
+                        != (Row {
+                            counts: known.counts,
+                            settings: known.settings.clone(),
+                            waivers: known.waivers.clone(),
+                            ..row.clone()
+                        }) =>
                 {
                     return Err(wrong(&format!(
                         "seed {} ends with {} here and with {} elsewhere",

@@ -13,6 +13,7 @@ pub(crate) mod copies;
 pub mod duplicates;
 pub(crate) mod figures;
 pub mod groups;
+pub(crate) mod lifetimes;
 pub mod marks;
 pub mod metadata;
 pub mod order;
@@ -46,6 +47,10 @@ pub enum Check {
     Mon,
     /// Compaction has taken what it may not, or left what is deleted.
     Ret,
+    /// Something expired before its configured lifetime was over, or did not expire after it.
+    Exp,
+    /// A configured limit was not enforced, or a request within it was rejected.
+    Lim,
     /// A committed offset was lost or changed.
     Grp,
     /// A record of a share group has two holders, is given too often or again, or is passed over.
@@ -82,7 +87,7 @@ pub enum Check {
 
 impl Check {
     /// All of them.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 25] = [
         Self::Ack,
         Self::Off,
         Self::Dup,
@@ -90,6 +95,8 @@ impl Check {
         Self::Vis,
         Self::Mon,
         Self::Ret,
+        Self::Exp,
+        Self::Lim,
         Self::Grp,
         Self::Shr,
         Self::Exo,
@@ -118,6 +125,8 @@ impl Check {
             Self::Vis => "VIS",
             Self::Mon => "MON",
             Self::Ret => "RET",
+            Self::Exp => "EXP",
+            Self::Lim => "LIM",
             Self::Grp => "GRP",
             Self::Shr => "SHR",
             Self::Exo => "EXO",
@@ -147,6 +156,10 @@ impl Check {
             Self::Vis => "a record that a consumer read has changed or is missing",
             Self::Mon => "a high watermark or log start offset decreased",
             Self::Ret => "compaction or retention removed a needed record, or kept a deleted one",
+            Self::Exp => {
+                "something expired before its configured lifetime was over, or did not expire after it"
+            }
+            Self::Lim => "a configured limit was not enforced, or a request within it was rejected",
             Self::Grp => "a group's committed offset or assignment is wrong",
             Self::Shr => "a share group locked a record twice, delivered it too often, or skipped it",
             Self::Exo => {

@@ -355,7 +355,7 @@ pub(crate) fn on_records_deleted(
     ledger.coverage.hit(Point::RecordsDeleted);
 }
 
-fn create_request(topic: &NewTopic) -> CreateTopicsRequest {
+pub(super) fn create_request(topic: &NewTopic) -> CreateTopicsRequest {
     let config = |(name, value): &(&'static str, String)| CreatableTopicConfig {
         name: (*name).into(),
         value: Some(value.as_str().into()),

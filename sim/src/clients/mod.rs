@@ -34,8 +34,10 @@ pub(crate) mod session;
 pub(crate) mod settings;
 pub mod sharer;
 pub mod tenant;
+pub(crate) mod tester;
 #[cfg(test)]
 mod tests;
+pub(crate) mod timestamps;
 pub mod transactor;
 pub(crate) mod twin;
 pub mod voters;

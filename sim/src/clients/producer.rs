@@ -191,8 +191,8 @@ impl Producer {
             .expect("small")
             .min(left);
         let queue = self.random.index(self.queues.len());
-        let timestamp = now.wall_ms();
         let first = self.next_number;
+        let timestamp = ledger.timestamps.of(now, self.queues[queue].partition, self.id(first));
         for number in first..first + count {
             ledger.sent(self.id(number), self.queues[queue].partition, timestamp);
         }

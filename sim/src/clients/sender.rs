@@ -107,8 +107,8 @@ impl Sender {
 
     fn send(&mut self, now: Time, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>) -> Vec<ProducerOutcome> {
         let partition = *self.random.pick(&self.config.partitions);
-        let timestamp = now.wall_ms();
         let id = self.id(self.next_number);
+        let timestamp = ledger.timestamps.of(now, partition, id);
         ledger.sent(id, partition, timestamp);
         let facts = &ledger.partitions[partition];
         // A tombstone has no value to hold its name.

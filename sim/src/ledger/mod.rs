@@ -243,6 +243,8 @@ pub struct Ledger {
     pub processed: Vec<PartitionId>,
     /// How often a record may be given to members of a share group.
     pub share_deliveries_max: i16,
+    /// The timestamps that producers give their records.
+    pub(crate) timestamps: crate::clients::timestamps::Timestamps,
     /// Policy of the internal topics and the metadata log.
     pub default_policy: FlushPolicy,
     /// `min.insync.replicas` of the internal topics.

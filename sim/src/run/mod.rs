@@ -16,6 +16,7 @@ use crate::hash::Digest;
 use crate::ledger::{Fate, RecordCounts, Tally};
 use crate::near::{Goal, Near};
 use crate::session::Tape;
+use crate::settings::EffectiveSettings;
 use crate::swarm::{Cuts, Plan, SWARM, Size};
 use crate::trace::{Detail, Trace};
 use crate::waivers::WaiverCounts;
@@ -96,6 +97,8 @@ pub struct Outcome {
     pub coverage: Coverage,
     /// Deliberate mistakes that could have changed something. With any other one, the run would be the same.
     pub asked: Asked,
+    /// The durations and sizes of the configuration that took effect.
+    pub settings: EffectiveSettings,
     /// How long it took until somebody else served when a leader had ended.
     pub failovers: Failovers,
     /// The faults that struck.
@@ -170,6 +173,7 @@ fn play_on(
 ) -> (World, Option<Violation>) {
     let plan = options.plan(seed);
     take_asked();
+    EffectiveSettings::take();
     let mut world = World::new(plan.luck, plan.network);
     world.events_max = options.events_max.unwrap_or(u64::MAX);
     world.until = options.until.unwrap_or(Time(u64::MAX));
@@ -243,6 +247,7 @@ pub(crate) fn conclude(mut world: World, seed: u64, failure: Option<Violation>) 
         failovers: core::mem::take(&mut world.watch.failovers),
         trace: world.take_trace(),
         asked: take_asked(),
+        settings: EffectiveSettings::take(),
         decisions: core::mem::take(&mut world.faults.decisions),
         coverage: world.ledger.coverage,
     }

@@ -42,6 +42,7 @@ fn set_up(world: &mut World, plan: &Plan) {
     }
     world.set_voters(&plan.first_voters);
     world.fencing = Some(crate::fencing::Monitor::new(plan.luck, plan.machines.len()));
+    world.lifetimes = Some(plan.lifetimes());
     world.faults.left_out.clone_from(&plan.cuts.strikes);
     world.faults.victim = plan.victim;
     for (place, client) in clients.into_iter().enumerate() {

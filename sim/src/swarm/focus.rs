@@ -27,6 +27,7 @@ pub(super) enum ClientKind {
     Operator,
     Juggler,
     Mover,
+    Tester,
     VoterOperator,
     Guests,
     Tenants,
@@ -97,7 +98,7 @@ impl Focus {
 /// In so many of a million runs that allow it, the only copy of something is damaged.
 const ONLY_COPY_CHANCE: u32 = 120_000;
 
-const ALL: [&Focus; 13] = [
+const ALL: [&Focus; 14] = [
     &EVERYTHING,
     &DAMAGE,
     &DAMAGED_REPLICA,
@@ -107,6 +108,7 @@ const ALL: [&Focus; 13] = [
     &GROUPS,
     &SHARES,
     &COMPACTION,
+    &EXPIRY,
     &REPLICATION,
     &UNCLEAN,
     &QUORUM,
@@ -335,6 +337,38 @@ const COMPACTION: Focus = Focus {
         config.cleaner_dedupe_buffer_bytes = random.scaled(60, 2_000);
     },
     workload: |random, workload| workload.spread_records(random),
+    ..LITTLE
+};
+
+const EXPIRY: Focus = Focus {
+    name: "expiry and limits",
+    weights: (12, 5),
+    short_lifetimes: 800_000,
+    compaction: 500_000,
+    clients: &[
+        (ClientKind::Tester, ALWAYS),
+        (ClientKind::ClassicGroups, 150_000),
+        (ClientKind::Juggler, 400_000),
+    ],
+    faults: &["clock-jump", "crash", "orderly-stop", "pause"],
+    config: |random, config| {
+        clean_soon(random, config);
+        config.offsets_retention_check_interval_ms = draw_ms(random, 50, 500);
+        config.transaction_timeout_check_interval_ms = draw_ms(random, 50, 500);
+        config.transactional_id_check_interval_ms = draw_ms(random, 50, 500);
+    },
+    topic: |random, topic| {
+        if random.chance(500_000) {
+            topics::expire_soon(random, topic);
+        }
+    },
+    workload: |random, workload| {
+        workload.spread_records(random);
+        // Producer state may expire soon only if no batch of the workload is repeated.
+        if random.chance(800_000) {
+            workload.producers.iter_mut().for_each(|(_, it)| (it.idempotent, it.in_flight_max) = (false, 1));
+        }
+    },
     ..LITTLE
 };
 

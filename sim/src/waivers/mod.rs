@@ -92,7 +92,6 @@ const TABLES: &[&[&Waiver]] = &[
 
     // Stale epochs.
     fencing::ALL,
-
     // Retention and expiry.
 ];
 

@@ -28,6 +28,7 @@ use klamm_core::types::TopicIdPartition;
 use klamm_wire::Uuid;
 
 pub use machine::Machine;
+pub(crate) use machine::Process;
 pub(crate) use nodes::WORK;
 pub(crate) use scripted::{Heard, PacketRule, ReplicaView};
 
@@ -113,6 +114,8 @@ pub struct World {
     pub(crate) replicas: Replicas,
     /// Partitions whose leaders have ended.
     pub(crate) watch: Watch,
+    /// The checker of lifetimes and limits; only in runs that are drawn from a seed.
+    pub(crate) lifetimes: Option<crate::checkers::lifetimes::Lifetimes>,
     pub(crate) faults: crate::faults::Faults,
     /// Checks epochs and offsets in requests and responses; only in runs that a seed has planned.
     pub(crate) fencing: Option<Box<crate::fencing::Monitor>>,
@@ -166,6 +169,7 @@ impl World {
             ledger: Ledger::default(),
             replicas: Replicas::default(),
             watch: Watch::default(),
+            lifetimes: None,
             faults: crate::faults::Faults::default(),
             fencing: None,
             images: SortedMap::new(),

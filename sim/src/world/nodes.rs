@@ -112,6 +112,7 @@ impl World {
         if machine.slowness > 0 {
             machine.busy_until = time.after_nanos(machine.slowness);
         }
+        crate::checkers::lifetimes::before_input(self, index, &input);
         let mut effects = core::mem::take(&mut self.effects);
         self.hash.feed(&(time, index as u32, now));
         self.hash.feed(&input);
@@ -180,6 +181,7 @@ impl World {
         }
         self.effects = effects;
         crate::fencing::after_input(self, index, now);
+        crate::checkers::lifetimes::after_input(self, index);
         self.rearm(index);
         if let Some(worked) = worked {
             self.feed(index, worked);
@@ -258,6 +260,7 @@ impl World {
         if let Some(trace) = self.trace.as_mut().filter(|trace| trace.detail == Detail::All) {
             trace.line(now, Some(index), format!("-> {}", crate::describe::effect(&effect, &self.machines)));
         }
+        crate::checkers::lifetimes::on_effect(self, index, &effect);
         match effect {
             Effect::Disk(op) => {
                 if matches!(op.owner, Owner::Log(_, LogOp::Read { .. })) {

@@ -221,7 +221,9 @@ impl<'a, 'c> ConsumerTurn<'a, 'c> {
         let since = self.group.assignment_timestamp.map(|at| now_ms.saturating_sub(at));
         // A clock that was set back makes nobody wait.
         let is_early = since.is_some_and(|since| (0..interval_ms).contains(&since));
-        if self.group.epoch <= self.group.assignment_epoch || is_early {
+        if self.group.epoch <= self.group.assignment_epoch
+            || crate::probe::reached("group.consumer.assignment.interval.ms", is_early)
+        {
             return;
         }
         for (member, target) in

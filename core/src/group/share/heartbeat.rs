@@ -361,7 +361,9 @@ impl<'a, 'c> ShareTurn<'a, 'c> {
         let is_early = since.is_some_and(|since| (0..interval_ms).contains(&since));
         // Where nobody has anything yet there is nothing to be moved together.
         let is_early = is_early && !self.group.targets.is_empty();
-        if self.group.epoch <= self.group.assignment_epoch || is_early {
+        if self.group.epoch <= self.group.assignment_epoch
+            || crate::probe::reached("group.share.assignment.interval.ms", is_early)
+        {
             return;
         }
         let topics = self.assignable();

@@ -91,6 +91,7 @@ impl<'a, 'c> StreamsTurn<'a, 'c> {
     pub(super) fn delay_first_rebalance(&mut self) {
         let delay_ms = self.config().streams_initial_rebalance_delay_ms;
         if delay_ms > 0 {
+            crate::probe::took_effect("group.streams.initial.rebalance.delay.ms");
             self.draft.set_timer(self.first_rebalance(), Some(delay_ms));
         }
     }
@@ -142,6 +143,7 @@ impl<'a, 'c> StreamsTurn<'a, 'c> {
         let since = self.group.assignment_timestamp.map(|at| now_ms.saturating_sub(at));
         // A clock that was set back makes nobody wait.
         if since.is_some_and(|since| (0..self.config().streams_assignment_interval_ms).contains(&since)) {
+            crate::probe::took_effect("group.streams.assignment.interval.ms");
             return Err("Assignment delayed due to the configured assignment interval.");
         }
         for (member, target) in self.compute_targets(configured) {

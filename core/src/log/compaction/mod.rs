@@ -183,6 +183,7 @@ impl Log {
         let ends = self.segments.iter().skip(1).map(|next| next.base);
         let takes = |(segment, end): &(&Segment, Offset)| {
             let is_old = self.config.min_compaction_lag_ms == 0 || segment.largest_timestamp <= youngest;
+            crate::probe::reached("min.compaction.lag.ms", !is_old && *end <= bound);
             *end <= bound
                 && !self.durability.is_unsynced(segment.base)
                 && (is_old || *end <= self.first_dirty_offset)

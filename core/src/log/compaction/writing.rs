@@ -25,6 +25,7 @@ impl Log {
     /// before them, are written anew.
     pub(super) fn end_search(&mut self, cx: &mut Cx<'_>) -> Vec<LogEvent> {
         let pass = self.pass();
+        crate::probe::reached("log.cleaner.dedupe.buffer.size", pass.segment < pass.end);
         let upto = if pass.segment >= pass.end { pass.end } else { pass.search.upto };
         pass.search.upto = upto;
         let place = self.segments.partition_point(|segment| segment.base < upto);
@@ -57,6 +58,8 @@ impl Log {
             producer.last_offsets.extend((entry.last_sequence >= 0).then_some(entry.last_offset));
         }
         let (now_ms, delete_retention_ms) = (cx.now.wall_ms, self.config.delete_retention_ms);
+        let is_early = delete_retention_ms > 0 && cx.config.has_flaw(Flaw::TombstoneRemovedEarly);
+        let delete_retention_ms = if is_early { 0 } else { delete_retention_ms };
         let pass = self.pass();
         pass.rules = Arc::new(Rules {
             keys: core::mem::take(&mut pass.search.keys),

@@ -218,8 +218,12 @@ impl Node {
                 Ok(results) => result_of(results, &question),
                 Err(error) => *error,
             };
-            let again =
-                error == ErrorCode::CONCURRENT_TRANSACTIONS && question.adds && now.monotonic < give_up_at;
+            let again = error == ErrorCode::CONCURRENT_TRANSACTIONS
+                && question.adds
+                && !crate::probe::reached(
+                    "add.partitions.to.txn.retry.backoff.max.ms",
+                    now.monotonic >= give_up_at,
+                );
             if again {
                 let backoff_ms = self.env.config.verification_retry_backoff_ms.max(1);
                 let not_before = now.monotonic.after_ms(backoff_ms);

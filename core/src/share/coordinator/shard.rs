@@ -177,6 +177,7 @@ impl ShareShard {
         let mut next = state.clone();
         next.merge(leader_epoch, write.start_offset, write.done, &write.batches);
         if state.updates >= cx.config.share_updates_per_snapshot {
+            crate::probe::took_effect("share.coordinator.snapshot.update.records.per.snapshot");
             return Record::Snapshot(key, Some(next.anew(cx)));
         }
         // As it is after the merge, so that who takes the last word for the truth comes to the same.

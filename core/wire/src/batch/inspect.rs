@@ -13,7 +13,7 @@ pub struct Inspected {
     pub codec: Codec,
     /// Number of records; equals that of the header.
     pub record_count: i32,
-    /// Lowest timestamp in ms; -1 if there is no record.
+    /// Lowest timestamp in ms, without the -1 of records that have none; -1 if no record has one.
     pub min_timestamp: i64,
     /// Highest timestamp in ms; -1 if there is no record.
     pub max_timestamp: i64,
@@ -50,7 +50,9 @@ impl Inspected {
             self.max_timestamp = timestamp;
             self.offset_of_max_timestamp = offset_delta;
         } else {
-            self.min_timestamp = self.min_timestamp.min(timestamp);
+            if timestamp != -1 && (self.min_timestamp == -1 || timestamp < self.min_timestamp) {
+                self.min_timestamp = timestamp;
+            }
             if timestamp > self.max_timestamp {
                 self.max_timestamp = timestamp;
                 self.offset_of_max_timestamp = offset_delta;
