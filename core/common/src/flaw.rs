@@ -267,6 +267,30 @@ flaws! {
     // The scrubber.
     /// The scrubber accepts a batch because its length and offsets fit, without comparing the CRC.
     ScrubSkipsCrc = "scrub-skips-crc",
+
+    // The blind test: authorization, fencing and expiry, written without knowledge of the checks.
+    /// DeleteTopics by topic id needs only the permission to describe the topic.
+    DeleteByIdNeedsDescribe = "delete-by-id-needs-describe",
+    /// AddOffsetsToTxn does not check the permission to read the group.
+    AddOffsetsSkipsGroup = "add-offsets-skips-group",
+    /// ListTransactions includes transactional ids that the user may not describe.
+    ListTransactionsUnfiltered = "list-transactions-unfiltered",
+    /// Of the topics in a subscription, only the last one decides the authorization.
+    SubscriptionChecksLastTopic = "subscription-checks-last-topic",
+    /// Cached authorization decisions survive the installation of a metadata snapshot.
+    SnapshotKeepsDecisions = "snapshot-keeps-decisions",
+    /// A classic group accepts a heartbeat with an old generation.
+    HeartbeatOldGeneration = "heartbeat-old-generation",
+    /// AddPartitionsToTxn and AddOffsetsToTxn accept an old producer epoch.
+    AddToTxnOldEpoch = "add-to-txn-old-epoch",
+    /// An incremental fetch is served with an old session epoch.
+    FetchSessionOldEpoch = "fetch-session-old-epoch",
+    /// The offsets of a KIP-848 group expire although its members subscribe to the topic.
+    SubscribedOffsetsExpire = "subscribed-offsets-expire",
+    /// Retention by size deletes a segment although that leaves less than `retention.bytes`.
+    RetentionBytesOvershoots = "retention-bytes-overshoots",
+    /// A transactional id expires while its transaction is in progress.
+    ActiveTxnIdExpires = "active-txn-id-expires",
 }
 
 impl Flaw {

@@ -40,13 +40,20 @@ pub(crate) fn handle(
     now: Now,
     fx: &mut Effects,
     call: &Call,
-    request: FetchRequest,
+    mut request: FetchRequest,
 ) -> Option<Response> {
     if call.peer.kind == ListenerKind::Controller {
         node.ask_quorum(now, fx, call.ticket, call.api_version, request.into());
         return None;
     }
     let slots = node.env.config.fetch_session_slots;
+    if cfg!(feature = "flaws")
+        && let Some(next) = node.sessions.next_epoch(request.session_id)
+        && (1..next).contains(&request.session_epoch)
+        && node.env.config.has_flaw(Flaw::FetchSessionOldEpoch)
+    {
+        request.session_epoch = next;
+    }
     let begun = node.sessions.begin(now.monotonic, slots, &mut node.env.rng, call.api_version, &request);
     let (session, wanted) = match begun {
         Ok(begun) => begun,

@@ -130,8 +130,10 @@ impl GroupShard {
             if step.cut {
                 break;
             }
-            let all_gone =
-                self.expire_topics(cx, &mut step, id, &Age::Commit, |topic| group.is_subscribed(topic));
+            let is_subscribed = |topic: &Str| {
+                group.is_subscribed(topic) && !cx.config.has_flaw(Flaw::SubscribedOffsetsExpire)
+            };
+            let all_gone = self.expire_topics(cx, &mut step, id, &Age::Commit, is_subscribed);
             if all_gone && group.members.is_empty() && !self.has_pending_offsets(id) {
                 // The group's end comes last: a step that is cut before has ended nothing.
                 let _all = group.tombstones(id).into_iter().all(|record| step.push(record));

@@ -128,7 +128,9 @@ impl ClassicTurn<'_, '_> {
     /// without it. `FENCED_INSTANCE_ID`: another process has its instance id.
     pub(crate) fn heartbeat(&mut self, request: &HeartbeatRequest) -> Result<(), ErrorCode> {
         self.group.validate_member(&request.member_id, request.group_instance_id.as_ref())?;
-        if request.generation_id != self.group.generation {
+        let accepts_old = request.generation_id < self.group.generation
+            && self.cx.config.has_flaw(Flaw::HeartbeatOldGeneration);
+        if request.generation_id != self.group.generation && !accepts_old {
             if self.cx.config.has_flaw(Flaw::StaleHeartbeatRenewsSession) {
                 self.arm_session(&request.member_id);
             }

@@ -65,7 +65,7 @@ impl Log {
             let limit = self.recovery_point().max(self.log_start_offset);
             assert!(by_time <= limit, "retention must not delete records that are not synced");
             self.raise_log_start(cx, by_time, LogStartCause::RetentionTime);
-            let by_size = self.end_of_surplus(high_watermark);
+            let by_size = self.end_of_surplus(cx, high_watermark);
             let limit = high_watermark.max(self.log_start_offset);
             assert!(by_size <= limit, "retention must not pass the high watermark");
             self.raise_log_start(cx, by_size, LogStartCause::RetentionSize);
@@ -95,11 +95,12 @@ impl Log {
         outdated.last().map_or(self.log_start_offset, |(_, end)| end)
     }
 
-    fn end_of_surplus(&self, high_watermark: Offset) -> Offset {
+    fn end_of_surplus(&self, cx: &Cx<'_>, high_watermark: Offset) -> Offset {
         let Ok(limit) = u64::try_from(self.config.retention_bytes) else { return self.log_start_offset };
         let mut surplus = self.size_bytes.saturating_sub(limit);
         let goes = self.removable(high_watermark).take_while(|(segment, _)| {
-            let fits = segment.size <= surplus;
+            let fits = segment.size <= surplus
+                || (surplus > 0 && cx.config.has_flaw(Flaw::RetentionBytesOvershoots));
             surplus = surplus.saturating_sub(segment.size);
             fits
         });

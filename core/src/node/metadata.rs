@@ -158,7 +158,9 @@ impl Node {
         let image = MetadataImage::from_snapshot(self.cluster_id(), end, records);
         let before = core::mem::replace(&mut self.env.image, Arc::new(image));
         if before.acls() != self.env.image.acls() && self.env.config.authorizer.is_some() {
-            self.access.forget_decisions(&self.env.config);
+            if !self.env.config.has_flaw(Flaw::SnapshotKeepsDecisions) {
+                self.access.forget_decisions(&self.env.config);
+            }
             let count = self.env.image.acls().len();
             fx.push(Effect::Observe(Event::AccessRules { count }));
         }

@@ -93,6 +93,11 @@ pub(crate) struct Woken {
 }
 
 impl FetchSessions {
+    /// The epoch that the next request of a session must have.
+    pub(crate) fn next_epoch(&self, session_id: i32) -> Option<i32> {
+        self.sessions.get(&session_id).map(|session| session.next_epoch)
+    }
+
     /// What a request asks for, with its session's memory applied.
     ///
     /// # Errors

@@ -10,6 +10,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use crate::connection::Ticket;
 use crate::cx::Cx;
+use crate::flaw::Flaw;
 use crate::sorted::SortedSet;
 use crate::transaction::TransactionAnswer;
 use crate::transaction::shard::{Decided, TransactionShard, answer_only, write};
@@ -101,8 +102,12 @@ impl TransactionShard {
             Ok(found) => found,
             Err(error) => return refuse(error),
         };
+        let accepts_old =
+            add.producer_epoch < transaction.producer_epoch && cx.config.has_flaw(Flaw::AddToTxnOldEpoch);
         // The epoch behind the last one is nobody's.
-        if add.producer_epoch != transaction.producer_epoch || add.producer_epoch > EPOCH_MAX {
+        if (add.producer_epoch != transaction.producer_epoch && !accepts_old)
+            || add.producer_epoch > EPOCH_MAX
+        {
             return refuse(ErrorCode::PRODUCER_FENCED);
         }
         if transaction.state.is_prepared() {

@@ -140,8 +140,8 @@ impl TransactionShard {
         let (now_ms, expiration_ms) = (cx.now.wall_ms, cx.config.transactional_id_expiration_ms);
         self.arm_forgetting(cx);
         let unused = |transaction: &Transaction| {
-            transaction.state.is_idle()
-                && now_ms.saturating_sub(transaction.last_update_ms) >= expiration_ms
+            now_ms.saturating_sub(transaction.last_update_ms) >= expiration_ms
+                && (transaction.state.is_idle() || cx.config.has_flaw(Flaw::ActiveTxnIdExpires))
                 && !(transaction.state == State::CompleteAbort
                     && cx.config.has_flaw(Flaw::AbortedIdNeverExpires))
         };

@@ -49,7 +49,10 @@ pub(super) fn look(gate: &mut Gate<'_>, response: &mut Response) {
         Response::DescribeShareGroupOffsets(response) => share_offsets(gate, response),
         Response::DescribeTransactions(response) => describe_transactions(gate, response),
         Response::ListTransactions(response) => {
-            let sees = |id: &Str| gate.sees(Operation::Describe, ResourceType::TransactionalId, id);
+            let sees = |id: &Str| {
+                gate.sees(Operation::Describe, ResourceType::TransactionalId, id)
+                    || gate.has_flaw(Flaw::ListTransactionsUnfiltered)
+            };
             retain(&mut response.transaction_states, |state| &state.transactional_id, sees);
         }
         Response::DescribeProducers(response) => describe_producers(gate, response),

@@ -6,6 +6,7 @@ use klamm_wire::messages::*;
 use klamm_wire::{ErrorCode, Str, Uuid};
 
 use super::{Gate, Stop, message};
+use crate::flaw::Flaw;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::sorted::SortedSet;
 use crate::types::is_internal_topic;
@@ -53,7 +54,8 @@ pub(in crate::api) fn subscriber(gate: &mut Gate<'_>, request: &mut Request) -> 
 fn all_described<'a>(gate: &mut Gate<'_>, topics: impl Iterator<Item = &'a Str>) -> Result<(), Stop> {
     let mut is_allowed = true;
     for topic in topics {
-        is_allowed &= gate.topic(Operation::Describe, topic);
+        let may = gate.topic(Operation::Describe, topic);
+        is_allowed = may && (is_allowed || gate.has_flaw(Flaw::SubscriptionChecksLastTopic));
     }
     if is_allowed { Ok(()) } else { Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED.into()) }
 }

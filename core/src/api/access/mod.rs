@@ -19,6 +19,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 use super::Row;
 use crate::connection::Call;
 use crate::edge::{Effects, ListenerKind};
+use crate::flaw::Flaw;
 use crate::node::{FilteredRequest, Node};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::sorted::SortedSet;
@@ -70,6 +71,10 @@ impl Gate<'_> {
     fn sees(&mut self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         self.check_need(operation, resource_type);
         self.node.sees(self.call, operation, resource_type, name)
+    }
+
+    fn has_flaw(&self, flaw: Flaw) -> bool {
+        self.node.env.config.has_flaw(flaw)
     }
 
     fn check_need(&self, operation: Operation, resource_type: ResourceType) {

@@ -8,6 +8,7 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 use super::{Gate, Stop, message, operations};
 use crate::connection::Call;
 use crate::edge::Effects;
+use crate::flaw::Flaw;
 use crate::image::{BROKER_RESOURCE, GROUP_RESOURCE, TOPIC_RESOURCE};
 use crate::loggers::BROKER_LOGGER_RESOURCE;
 use crate::node::Node;
@@ -86,6 +87,9 @@ pub(in crate::api) fn delete_topics(gate: &mut Gate<'_>, request: &mut Request) 
                 let may = gate.topic(Operation::Delete, &name);
                 if !may {
                     let shown = gate.sees(Operation::Describe, ResourceType::Topic, &name);
+                    if shown && gate.has_flaw(Flaw::DeleteByIdNeedsDescribe) {
+                        return true;
+                    }
                     refuse(Some(&name).filter(|_| shown), id);
                 }
                 may

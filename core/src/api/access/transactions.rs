@@ -12,6 +12,7 @@ use klamm_wire::messages::{self, AddPartitionsToTxnResponse};
 use super::{Gate, Stop};
 use crate::api::delegation_tokens::refused_token;
 use crate::controller::owner_of;
+use crate::flaw::Flaw;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::types::is_internal_topic;
 
@@ -46,7 +47,10 @@ pub(in crate::api) fn transaction(gate: &mut Gate<'_>, request: &mut messages::R
         R::EndTxn(request) => gate.transactional_id(Operation::Write, &request.transactional_id)?,
         R::AddOffsetsToTxn(request) => {
             gate.transactional_id(Operation::Write, &request.transactional_id)?;
-            gate.group(Operation::Read, &request.group_id)?;
+            let read = gate.group(Operation::Read, &request.group_id);
+            read.or_else(
+                |error| if gate.has_flaw(Flaw::AddOffsetsSkipsGroup) { Ok(()) } else { Err(error) },
+            )?;
         }
         other => unreachable!("{:?} is about no transaction", other.api_key()),
     }
