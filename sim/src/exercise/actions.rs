@@ -1,5 +1,7 @@
 //! The answer to a task: one action per line, as `WHEN WHAT`.
 
+use klamm_wire::ApiKey;
+
 use super::answer_file::typed;
 use super::mark::sentence;
 use crate::clock::Time;
@@ -59,7 +61,12 @@ fn action(line: &str, world: &Scenario) -> Result<(When, Strike), String> {
             *client = world.resolve(client, &clients).unwrap_or(client).to_owned();
         }
         [_, target] => *target = target.to_lowercase(),
-        [_, kind, _, _, from, _, to] => {
+        [_, kind, api, from_keyword, from, to_keyword, to] => {
+            from_keyword.make_ascii_lowercase();
+            to_keyword.make_ascii_lowercase();
+            if let Some(known) = ApiKey::ALL.iter().find(|known| known.name().eq_ignore_ascii_case(api)) {
+                known.name().clone_into(api);
+            }
             *kind = kind.to_lowercase().replace("response", "answer");
             (*from, *to) = (host(from), host(to));
         }
@@ -114,7 +121,7 @@ mod tests {
             ("Begin + 1,5s  Power off N0", "ready+1500ms power-off n0"),
             ("- 2s\tisolate n0", "2000ms cut-off n0"),
             ("2s cut\u{2013}off n0", "2s cut-off n0"),
-            ("7 drop response Produce from all to plain", "7 lose answer Produce from all to p1"),
+            ("7 drop Response produce FROM all to plain", "7 lose answer Produce from all to p1"),
             ("7 send plain", "7 send p1"),
         ] {
             assert_eq!(actions(typed, &world), Ok(actions(exact, &world).expect("it is valid")), "{typed}");

@@ -287,13 +287,8 @@ impl Exercise {
             return Ok(());
         }
         let late = count - tape.struck.len();
-        let without_effect = tape.remarks.iter().find_map(|remark| {
-            let after = |prefix: &str| {
-                let (start, rest) = remark.text.split_at_checked(prefix.len())?;
-                start.eq_ignore_ascii_case(prefix).then_some(rest)
-            };
-            after("** nothing came of ").or_else(|| after("** no effect: "))
-        });
+        let without_effect =
+            tape.remarks.iter().find_map(|remark| remark.text.strip_prefix("** No effect: "));
         let note = match without_effect {
             _ if late > 0 => format!(" Actions after the end of the run: {late} of {count}."),
             Some(action) => format!(" {}", sentence(&format!("this action had no effect: {action}"))),

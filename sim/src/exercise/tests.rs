@@ -135,6 +135,7 @@ fn a_run_answers_what_is_asked() {
         marks.last().and_then(|mark| mark.reason.clone()).expect("it is not done")
     };
     assert!(reason("1s kill n0").contains("not reached by the end of the run: some record is lost"));
+    assert!(reason("1s start n0").contains("This action had no effect"));
     assert!(reason("1s power-off n0").contains("not allowed"));
     assert!(reason("1 send p; 2 send p; 3 send p; 4 send p; 5 send p").contains("at most 4 allowed"));
     assert!(reason("soon kill n0").contains("unknown time \"soon\""));
