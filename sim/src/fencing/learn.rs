@@ -5,10 +5,11 @@ use klamm_core::types::{OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC, TopicIdPa
 use klamm_wire::messages::{JoinGroupRequest, Request, Response};
 use klamm_wire::{ErrorCode, Str, Uuid};
 
-use super::claims::{END_TXN_BUMPS, share_session};
+use super::claims::END_TXN_BUMPS;
 use super::facts::{Basis, Fact, Facts, Origin, Protocol, Tick, View};
 use super::keys::{Claim, Item, Key, resolve, shard};
 use super::outcomes::has_succeeded;
+use super::resets::share_session;
 
 /// What members have said of their groups.
 #[derive(Clone, Debug, Default)]

@@ -13,6 +13,7 @@
 mod appends;
 mod claims;
 mod facts;
+mod finding;
 mod forge;
 mod fork;
 mod keys;
@@ -21,6 +22,7 @@ pub(crate) mod offsets;
 mod outcomes;
 mod probe;
 mod rare;
+mod resets;
 #[cfg(test)]
 mod tests;
 
@@ -34,8 +36,9 @@ use klamm_wire::messages::{FetchRequest, ProduceRequest, Request as Body};
 use klamm_wire::{ApiKey, Uuid};
 
 use facts::{Facts, Term, Tick, View};
-use keys::{Claim, Key, Reset, name_of};
-use learn::{Groups, Lesson, log_of};
+use finding::{Finding, subject};
+use keys::{Claim, Reset, name_of};
+use learn::{Groups, Lesson};
 use offsets::{Offsets, Sending};
 
 use crate::checkers::{Check, Violation};
@@ -43,7 +46,6 @@ use crate::coverage::Point;
 use crate::ledger::Ledger;
 use crate::network::NodeId;
 use crate::random::Stream;
-use crate::waivers::{HEARTBEAT_WHILE_LOADING, Scope, Subject};
 use crate::world::World;
 
 /// There are at most so many inputs of nodes between two rounds of probes.
@@ -81,50 +83,6 @@ pub(crate) struct Monitor {
     /// The API, the kind of epoch and the error of each rejected probe.
     #[cfg(test)]
     rejections: std::collections::BTreeSet<(ApiKey, &'static str, &'static str)>,
-}
-
-/// A wrong epoch that had an effect.
-struct Finding<'a> {
-    api: ApiKey,
-    claim: &'a Claim,
-    floor: i64,
-    /// What the node did, to be followed by the request.
-    outcome: String,
-    is_probe: bool,
-}
-
-impl Finding<'_> {
-    fn sentence(&self, view: &View<'_>) -> String {
-        let Self { api, claim, floor, outcome, is_probe } = self;
-        let reason = match (&claim.key, *floor) {
-            (Key::Instance(..), _) => "another member holds the instance id".to_owned(),
-            (_, i64::MAX) => "the member has left the group or has expired".to_owned(),
-            (_, floor) if claim.epoch < floor => format!("every epoch below {floor} is stale"),
-            _ => "that epoch was never issued".to_owned(),
-        };
-        let probe = if *is_probe { " (a probe, sent to a copy of the node)" } else { "" };
-        format!("n{} {outcome} {} with {claim}{probe}; {reason}", view.node, api.name())
-    }
-
-    /// Returns whether the violation was recorded.
-    fn raise(&self, view: &View<'_>, is_loading: bool, ledger: &mut Ledger) -> bool {
-        let key = &self.claim.key;
-        let subject = subject(view, key)
-            .granted_if(is_loading && self.api == ApiKey::Heartbeat, &HEARTBEAT_WHILE_LOADING);
-        ledger.raise(
-            Violation::new(Check::Fen, view.now, key.object(view.image), self.sentence(view)),
-            &subject,
-        )
-    }
-}
-
-/// What the knowledge of a key's epoch depends on.
-fn subject(view: &View<'_>, key: &Key) -> Subject {
-    Subject::of(match (key, log_of(view, key)) {
-        (_, Some(log)) => Scope::partition(&name_of(view.image, log)),
-        (Key::FetchSession(..) | Key::ShareSession(..), None) => Scope::node(view.node),
-        (_, None) => Scope::metadata(),
-    })
 }
 
 /// The part of a request that is needed to read its response. Fetch and Produce are too frequent to be copied.
@@ -181,7 +139,7 @@ impl Monitor {
         } else if let Body::StreamsGroupHeartbeat(it) = &request.body {
             self.facts.converted.insert(it.group_id.clone());
         }
-        let resets = claims::resets(view.node, &request.body);
+        let resets = resets::of(view.node, &request.body);
         resets.iter().for_each(|reset| self.facts.begin_reset(reset, self.tick));
         let claims = claims::of(view, &self.facts, listener, request.header.api_version, &request.body);
         let stale: Vec<Claim> =
