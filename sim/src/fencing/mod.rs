@@ -37,7 +37,7 @@ use klamm_wire::{ApiKey, Uuid};
 
 use facts::{Facts, Term, Tick, View};
 use finding::{Finding, subject};
-use keys::{Claim, Reset, name_of};
+use keys::{Claim, Key, Reset, name_of};
 use learn::{Groups, Lesson};
 use offsets::{Offsets, Sending};
 
@@ -138,6 +138,14 @@ impl Monitor {
             self.facts.converted.insert(it.group_id.clone());
         } else if let Body::StreamsGroupHeartbeat(it) = &request.body {
             self.facts.converted.insert(it.group_id.clone());
+        }
+        if let Body::EndTxn(it) = &request.body
+            && request.header.api_version < claims::END_TXN_BUMPS
+            && let Some(fact) =
+                self.facts.all.get_mut(&Key::Transaction(it.transactional_id.clone(), it.producer_id))
+        {
+            // Once a transaction has ended without a bump, the previous epoch looks like that of a retry, as in Kafka.
+            fact.retry_epoch = fact.epoch - 1;
         }
         let resets = resets::of(view.node, &request.body);
         resets.iter().for_each(|reset| self.facts.begin_reset(reset, self.tick));
@@ -246,13 +254,17 @@ impl Monitor {
                 }
             }
             // A log that has moved to another directory is loaded again, and so is its coordinator.
-            Event::LogLoaded { partition, .. } => {
-                if let Some(term) = id(partition).and_then(|id| self.facts.nodes[node].terms.get_mut(&id)) {
+            Event::LogLoaded { partition, log_start_offset, .. } => {
+                let Some(id) = id(partition) else { return };
+                self.offsets.on_log_start(node, id, *log_start_offset);
+                if let Some(term) = self.facts.nodes[node].terms.get_mut(&id) {
                     term.since = since;
                 }
             }
             Event::LogStartMoved { partition, log_start_offset, .. } => {
-                id(partition).into_iter().for_each(|id| self.offsets.on_log_start(id, *log_start_offset));
+                id(partition)
+                    .into_iter()
+                    .for_each(|id| self.offsets.on_log_start(node, id, *log_start_offset));
             }
             Event::QuorumLeader { leader, leader_epoch } => {
                 let published = &mut self.facts.nodes[node];

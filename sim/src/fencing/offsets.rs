@@ -64,7 +64,7 @@ struct Received {
     lasting: [Option<Mark>; 3],
     /// The highest log start offset of any replica.
     deleted_end: Offset,
-    /// Nodes whose replica still had the records of the last confirmed deletion.
+    /// Followers whose replica has records of the last confirmed deletion.
     behind: Vec<NodeId>,
     /// One of them has led since.
     has_missed_deletion: bool,
@@ -90,8 +90,16 @@ pub(super) struct Sending<'a> {
 }
 
 impl Offsets {
-    pub(super) fn on_log_start(&mut self, id: TopicIdPartition, start: Offset) {
+    /// A replica has this log start offset, after a deletion or a load.
+    pub(super) fn on_log_start(&mut self, node: NodeId, id: TopicIdPartition, start: Offset) {
         let received = self.partitions.entry(id).or_default();
+        received.behind.retain(|other| *other != node);
+        // Only the leader makes the new log start offset durable before it confirms a deletion.
+        if received.lasting[Kind::LogStart as usize]
+            .is_some_and(|deletion| deletion.node != node && start < deletion.offset)
+        {
+            received.behind.push(node);
+        }
         received.deleted_end = received.deleted_end.max(start);
     }
 

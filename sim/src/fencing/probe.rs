@@ -6,12 +6,12 @@ use klamm_core::sorted::SortedMap;
 use klamm_core::time::Now;
 use klamm_core::types::METADATA_PARTITION;
 use klamm_wire::ApiKey;
-use klamm_wire::messages::{ApiVersionsRequest, Request};
+use klamm_wire::messages::{AlterPartitionRequest, ApiVersionsRequest, Request};
 
 use super::facts::{Fact, View};
 use super::forge::{Forge, Forged};
 use super::fork::{Fork, difference};
-use super::keys::{Claim, Key};
+use super::keys::{Claim, Item, Key};
 use super::learn::log_of;
 use super::outcomes::has_passed;
 use super::{Finding, Monitor, claims};
@@ -34,6 +34,14 @@ impl Probe {
     fn finding(&self, outcome: String) -> Finding<'_> {
         let api = self.forged.request.api_key();
         Finding { api, claim: &self.claim, floor: self.floor, outcome, is_probe: true }
+    }
+
+    /// The same AlterPartition without partitions. Like every command that the controller handles, it updates the bookkeeping of
+    /// waiting fetches.
+    fn without_proposals(&self) -> Option<Forged> {
+        let Request::AlterPartition(request) = &self.forged.request else { return None };
+        let request = AlterPartitionRequest { topics: Vec::new(), ..request.clone() }.into();
+        Some(Forged { request, ..self.forged }).filter(|_| self.claim.item != Item::Whole)
     }
 
     /// The verification of a transaction is noted before the epochs of its request are checked.
@@ -197,6 +205,10 @@ impl Monitor {
     fn find_change(&self, view: &View<'_>, node: &Node, now: Now, sent: &[&Probe], ledger: &mut Ledger) {
         for probe in sent {
             let (mut probed, mut control) = (Fork::new(node, now), Fork::new(node, now));
+            if let Some(empty) = probe.without_proposals() {
+                probed.send(&empty);
+                control.send(&empty);
+            }
             probed.send(&probe.forged);
             control.send(&Forged {
                 listener: probe.forged.listener,

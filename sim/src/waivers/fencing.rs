@@ -24,7 +24,8 @@ pub const OFFSETS_AFTER_LOSS: Waiver = Waiver {
 pub const MISSED_DELETION: Waiver = Waiver {
     name: "missed-deletion",
     checks: &[Check::Mon],
-    contract: "The log start offset can go back below a confirmed deletion if a replica that missed the deletion becomes the leader.",
+    contract: "The log start offset can go back below a confirmed deletion if a follower becomes the leader that missed the \
+               deletion, or restarted before its own log start offset was durable.",
 };
 
 /// Granted for a last stable offset that is not above the highest log start offset of the partition's replicas.

@@ -130,11 +130,19 @@ impl Forge<'_> {
                 EndTxnRequest { transactional_id: id.clone(), producer_id, producer_epoch, committed },
             );
         }
-        let group_id = "probe".into();
-        self.for_broker(
-            3,
-            AddOffsetsToTxnRequest { transactional_id: id.clone(), producer_id, producer_epoch, group_id },
-        );
+        // Otherwise the request has the topic created, whatever its epoch.
+        if self.view.image.topic(OFFSETS_TOPIC).is_some() {
+            let group_id = "probe".into();
+            self.for_broker(
+                3,
+                AddOffsetsToTxnRequest {
+                    transactional_id: id.clone(),
+                    producer_id,
+                    producer_epoch,
+                    group_id,
+                },
+            );
+        }
         let name = name_of(self.view.image, self.any_partition()?);
         let topics = vec![AddPartitionsToTxnTopic { name: name.topic, partitions: vec![name.partition] }];
         for verify_only in [false, true] {
