@@ -30,9 +30,9 @@ pub struct LimitKey {
 
 fn is_limit(name: &str, kind: Kind) -> bool {
     let is_number = matches!(kind, Kind::Short | Kind::Int | Kind::Long | Kind::Double);
-    // `min.insync.replicas` and its relatives count replicas.
-    let counts_replicas = name.ends_with(".replicas") || name.ends_with(".isr");
-    is_number && !counts_replicas && name.split('.').any(|part| UNITS.contains(&part))
+    // `min.insync.replicas`, `min.cleanable.dirty.ratio` and their relatives are neither durations nor sizes.
+    let is_other = [".replicas", ".isr", ".ratio"].iter().any(|end| name.ends_with(end));
+    is_number && !is_other && name.split('.').any(|part| UNITS.contains(&part))
 }
 
 /// All limits of all tables, sorted by name.

@@ -179,9 +179,12 @@ fn draw_tester(random: &mut Stream, broker: &Config, workload: &Workload) -> Tes
     // Each run concentrates on some activities.
     let mut weights = Activity::ALL.map(|_| *random.pick(&[0, 1, 2, 4]));
     weights[Activity::Produce as usize] += 1;
+    // A plan differs by its injected bug only in the machines.
+    let mut limits = broker.clone();
+    limits.flaw = None;
     TesterConfig {
         topic: NewTopic { name: "limits".into(), partitions: 1, replication_factor, configs },
-        broker: broker.clone(),
+        broker: limits,
         broker_settings: workload.carrier.iter().map(|_| rate).collect(),
         weights,
         pause_ms_max: random.scaled(20, 200),

@@ -20,7 +20,7 @@ use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient, settings};
 use crate::checkers::lifetimes::group_bounds;
 use crate::clock::Time;
-use crate::ledger::Ledger;
+use crate::ledger::{Existence, Ledger, TopicFacts};
 use crate::network::NodeId;
 use crate::random::Stream;
 
@@ -135,12 +135,19 @@ impl Tester {
         limit + self.random.pick(&[-1, 0, 0, 1])
     }
 
-    fn pump(&mut self, now: Time, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
+    fn pump(&mut self, now: Time, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>) {
         self.cluster.keep_up(now, ledger, fx);
         let may_act = !self.busy && self.config.requests > 0 && self.next_at <= now;
         let Some(anyone) = self.cluster.anyone().filter(|_| may_act) else { return };
         (self.busy, self.config.requests) = (true, self.config.requests - 1);
         if !self.has_topic {
+            let facts = TopicFacts {
+                id: None,
+                existence: Existence::Unsure,
+                partitions: (1, 1),
+                creation_given_up: true,
+            };
+            ledger.topics.insert(self.config.topic.name.clone(), facts);
             let request = create_request(&self.config.topic);
             return self.cluster.send(now, anyone, 7, request, Purpose::CreateTopic, fx);
         }
