@@ -174,6 +174,11 @@ impl Facts {
         was_alone
     }
 
+    /// Responses that are still waiting say nothing about the present.
+    pub(super) fn disturb(&mut self, reset: Reset, tick: Tick) {
+        self.resets.entry(reset).or_default().last = tick;
+    }
+
     /// Whether nothing can have set the epoch back after `since`.
     pub(super) fn is_undisturbed(&self, key: &Key, since: Tick) -> bool {
         let resetting = key.reset().and_then(|reset| self.resets.get(&reset));

@@ -272,6 +272,7 @@ impl Monitor {
                     (Some(*leader_epoch), *leader == Some(view.config.node_id));
             }
             Event::MemberExpired { group, member } => {
+                self.facts.disturb(Reset::Member(group.clone(), member.clone()), since);
                 let (facts, groups) = (&mut self.facts, &mut self.groups);
                 Lesson { view, facts, groups, arrived: since, since, unbumped: Vec::new() }
                     .remove_member(group, member, false);

@@ -6,7 +6,7 @@ use klamm_core::sorted::SortedMap;
 use klamm_core::time::Now;
 use klamm_core::types::METADATA_PARTITION;
 use klamm_wire::ApiKey;
-use klamm_wire::messages::{AlterPartitionRequest, ApiVersionsRequest, Request};
+use klamm_wire::messages::{AlterPartitionRequest, ApiVersionsRequest, Request, VoteRequest};
 
 use super::facts::{Fact, View};
 use super::forge::{Forge, Forged};
@@ -36,12 +36,17 @@ impl Probe {
         Finding { api, claim: &self.claim, floor: self.floor, outcome, is_probe: true }
     }
 
-    /// The same AlterPartition without partitions. Like every command that the controller handles, it updates the bookkeeping of
-    /// waiting fetches.
-    fn without_proposals(&self) -> Option<Forged> {
-        let Request::AlterPartition(request) = &self.forged.request else { return None };
-        let request = AlterPartitionRequest { topics: Vec::new(), ..request.clone() }.into();
-        Some(Forged { request, ..self.forged }).filter(|_| self.claim.item != Item::Whole)
+    /// A request without content for the same component. Like any other, it lets the controller catch up on the bookkeeping of
+    /// waiting fetches, and the quorum set its timer again.
+    fn empty(&self) -> Option<Forged> {
+        let (version, request) = match (&self.forged.request, &self.claim.key) {
+            (Request::AlterPartition(request), _) if self.claim.item != Item::Whole => {
+                (self.forged.version, AlterPartitionRequest { topics: Vec::new(), ..request.clone() }.into())
+            }
+            (_, Key::Quorum) => (0, VoteRequest::default().into()),
+            _ => return None,
+        };
+        Some(Forged { listener: ListenerKind::Controller, version, request })
     }
 
     /// The verification of a transaction is noted before the epochs of its request are checked.
@@ -205,7 +210,7 @@ impl Monitor {
     fn find_change(&self, view: &View<'_>, node: &Node, now: Now, sent: &[&Probe], ledger: &mut Ledger) {
         for probe in sent {
             let (mut probed, mut control) = (Fork::new(node, now), Fork::new(node, now));
-            if let Some(empty) = probe.without_proposals() {
+            if let Some(empty) = probe.empty() {
                 probed.send(&empty);
                 control.send(&empty);
             }
