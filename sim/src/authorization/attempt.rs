@@ -206,6 +206,8 @@ impl Attempt {
         match api {
             A::Metadata if is_copy => variant |= version < 4,
             A::Metadata => version = version.max(4),
+            // Older versions have no error code for the whole request.
+            A::Fetch if is_controller => version = version.max(7),
             A::ConsumerGroupHeartbeat => variant &= version >= 1,
             A::Fetch if !variant && !is_controller => match sessions.fetch.filter(|_| random.chance(700_000))
             {

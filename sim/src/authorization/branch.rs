@@ -19,7 +19,7 @@ use super::acl::{Binding, DENY, Kind, Rights};
 use super::attempt::{Attempt, HOSTS, Item, Resources, Sessions, Token, USERS, draw_api};
 pub(crate) use super::copy::as_received;
 use super::copy::{NodeCopy, as_sent};
-use super::grants::{all_acls, draw_acl, draw_filter, exact_acl};
+use super::grants::{all_acls, draw_acl, draw_filter, draw_override, exact_acl};
 use super::judge::{Judge, is_denial};
 use super::model::{State, is_acknowledged};
 use super::responses::{Entry, read};
@@ -179,7 +179,9 @@ impl Branch {
             {
                 creations.push(exact_acl(&subject, sender.0));
             } else if self.random.chance(600_000) {
-                creations.push(draw_acl(&mut self.random, &subject, sender));
+                let acl = draw_acl(&mut self.random, &subject, sender);
+                creations.extend(self.random.chance(80_000).then(|| draw_override(&mut self.random, &acl)));
+                creations.push(acl);
             }
         }
         if creations.is_empty() { Ok(()) } else { self.change_acls(CreateAclsRequest { creations }.into()) }

@@ -64,6 +64,16 @@ pub(crate) fn draw_acl(
     }
 }
 
+/// A DENY that overrides an ACL, mostly through a shorter prefix.
+pub(crate) fn draw_override(random: &mut Stream, acl: &AclCreation) -> AclCreation {
+    let mut deny = AclCreation { permission_type: DENY, ..acl.clone() };
+    if acl.resource_type != Kind::Cluster as i8 && random.chance(700_000) {
+        deny.resource_pattern_type = PREFIXED;
+        deny.resource_name = acl.resource_name[..=random.index(acl.resource_name.len())].into();
+    }
+    deny
+}
+
 /// A filter that leaves each field of an ACL open with this chance, in parts per million.
 pub(crate) fn draw_filter(random: &mut Stream, acl: &Binding, open: u32) -> DeleteAclsFilter {
     let mut code = |code: i8| if random.chance(open) { ANY } else { code };

@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use klamm_core::image::MetadataImage;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::Offset;
+use klamm_wire::batch::Batches;
+use klamm_wire::metadata_records::MetadataRecord;
 
 use crate::describe::plain;
 use crate::network::NodeId;
@@ -37,6 +40,34 @@ impl Images {
             )),
         }
     }
+
+    /// A node writes this content as a snapshot of the log below `end`. It must hold the image at that offset, whether or not any
+    /// node will load it.
+    ///
+    /// # Errors
+    /// The first difference, as a sentence.
+    pub(crate) fn check_snapshot(&self, end: Offset, content: Bytes) -> Result<(), String> {
+        let Some((_, known)) = self.0.get(&(end - 1)) else { return Ok(()) };
+        let wrong =
+            |problem| format!("its snapshot of the metadata up to offset {} is wrong: {problem}", end - 1);
+        let records = records_in(content).ok_or_else(|| wrong("it cannot be decoded".to_owned()))?;
+        let mut image = MetadataImage::from_snapshot(known.cluster_id.clone(), end, &records);
+        image.offset = 0;
+        if image == **known { Ok(()) } else { Err(wrong(difference(&image, known))) }
+    }
+}
+
+fn records_in(snapshot: Bytes) -> Option<Vec<MetadataRecord>> {
+    let mut records = Vec::new();
+    for batch in Batches::new(snapshot) {
+        let batch = batch.ok()?;
+        if !batch.is_control() {
+            for record in batch.records_decompressed(usize::MAX).ok()? {
+                records.push(MetadataRecord::decode_framed(&record.ok()?.value?).ok()?);
+            }
+        }
+    }
+    Some(records)
 }
 
 fn difference(image: &MetadataImage, known: &MetadataImage) -> String {

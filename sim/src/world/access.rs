@@ -1,5 +1,6 @@
 //! AUTH and META: where the checks of [`authorization`](crate::authorization) watch the nodes.
 
+use klamm_core::disk::{DiskOp, DiskStep, Owner, QuorumOp};
 use klamm_core::edge::{ConnId, Input, Reply};
 use klamm_core::types::Offset;
 
@@ -65,6 +66,20 @@ impl World {
         };
         if let Some((check, sentence)) = problem {
             self.raise_about_metadata(check, index, sentence);
+        }
+    }
+
+    /// A node starts a disk operation: checks it if it writes a metadata snapshot.
+    pub(super) fn check_snapshot(&mut self, index: NodeId, op: &DiskOp) {
+        let Owner::Quorum(QuorumOp::Snapshot { end, .. }) = op.owner else { return };
+        let mut content = Vec::new();
+        for step in &op.steps {
+            if let DiskStep::Write { data, .. } = step {
+                data.iter().for_each(|part| content.extend_from_slice(part));
+            }
+        }
+        if let Err(sentence) = self.ledger.access.images.check_snapshot(end, content.into()) {
+            self.raise_about_metadata(Check::Meta, index, sentence);
         }
     }
 
