@@ -267,6 +267,7 @@ impl World {
                     self.hit(Point::ColdRead);
                 }
                 self.tape_batches(&op);
+                self.check_snapshot(index, &op);
                 let wrong = self.replicas.on_submitted(index, &op, &self.ledger);
                 if let Some(sentence) = wrong {
                     self.ledger.raise_in_metadata(Check::Meta, now, METADATA_TOPIC, sentence);
