@@ -128,6 +128,10 @@ impl TransactionShard {
         let (Some(before), Some(after)) = (known, &record.value) else { return };
         if after.producer_id == before.producer_id {
             assert!(after.producer_epoch >= before.producer_epoch, "the producer epoch must not decrease");
+            assert!(
+                after.producer_epoch <= before.producer_epoch.saturating_add(1),
+                "the producer epoch grows by one at most"
+            );
         } else {
             assert!(after.state.is_idle(), "the producer id must not change within a transaction");
         }

@@ -198,10 +198,6 @@ impl Transaction {
     ) -> Self {
         assert!(epoch >= self.producer_epoch, "the epoch of a producer must not go back");
         assert!(
-            epoch <= self.producer_epoch.saturating_add(1),
-            "ending a transaction raises the epoch by one at most"
-        );
-        assert!(
             next_producer_id < 0 || self.is_epoch_exhausted(),
             "a producer gets a new id only when its epochs are exhausted"
         );
