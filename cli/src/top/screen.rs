@@ -98,7 +98,7 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
     let groups = groups(before, now, seconds, left);
     lines.extend(table_lines(
         false,
-        &["GROUP", "STATE", "MEMBERS", "TO READ (LAG)", "READ PER SECOND"],
+        &["GROUP", "STATE", "MEMBERS", "TO READ", "READ PER SECOND"],
         groups,
     ));
     if !told.is_empty() {

@@ -140,9 +140,7 @@ fn what_is_committed_is_not_cut() {
     node.happened();
     let (asked, _) = node.fetching();
     node.answer(2, asked, Some(diverging(1, 1)));
-    assert!(
-        matches!(&node.happened()[..], [Told::Refused(reason)] if reason.contains("below 2 is committed"))
-    );
+    assert!(matches!(&node.happened()[..], [Told::Refused(reason)] if reason.contains("up to offset 2")));
     assert_eq!(node.log.end(), 2);
 }
 
