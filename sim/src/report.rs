@@ -87,6 +87,13 @@ impl Report<'_> {
             .then(|| format!("never took effect: {}", never.join(", ")))
     }
 
+    /// The waivers that have dismissed violations, each with its count, in one line.
+    pub fn used_waivers(&self) -> String {
+        let used: Vec<String> =
+            self.summary.waivers.iter().map(|(name, count)| format!("{name} {count}")).collect();
+        if used.is_empty() { "none".to_owned() } else { used.join(", ") }
+    }
+
     /// Whether somebody has taken the place of a leader.
     pub fn has_failovers(&self) -> bool {
         self.summary.failovers.rows().next().is_some()
@@ -116,6 +123,7 @@ impl Report<'_> {
             ("events", format!("{}{}", summary.events, speed(summary.events, ""))),
             ("simulated", format!("{seconds} s{}", speed(seconds, " s"))),
             ("records", summary.counts.to_string()),
+            ("waivers", self.used_waivers()),
         ];
         if self.wall_ms > 0 {
             let (seconds, milliseconds) = (self.wall_ms / 1000, self.wall_ms % 1000);
