@@ -471,6 +471,7 @@ fn print_report(report: &Report<'_>, directory: Option<&Path>, context: &Context
         report.summary.events,
         report.summary.counts,
     ));
+    print_line(&format!("violations dismissed by waivers: {}", report.used_waivers()));
     for failure in report.summary.failures.values() {
         print_line(&format!("\nseed {}: {}", failure.seed, failure.violation));
         print_line(&format!("  reproduce: {}", report.replay_line(failure)));
