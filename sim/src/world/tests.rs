@@ -28,6 +28,7 @@ fn two_machines(encode: bool) -> World {
         };
         world.add_machine(config, Latency::default(), Clock::new(0, 0));
     }
+    world.set_voters(&[0, 1]);
     world.run_until(Time::default().after_ms(2_000), |world| {
         (0..2).all(|node| world.machine(node).is_ready())
     });
