@@ -12,7 +12,7 @@ import { inline, words } from "./words.js";
  * @typedef {{id: string, points: number, task: boolean, world: string, moment: string | null, limits: string, heading: string, text: string,
  *   choices: [string, string][], hints: string[], form: Form | null}} Item
  * @typedef {{name: string, week: number, points: number, title: string, introduction: string, open: string | null, planted: boolean, program: string | null, items: Item[],
- *   language?: string, worlds: {name: string, title: string, text: string, script: string, start?: string, captions?: Record<string, string>}[]}} Told
+ *   language?: string, worlds: {name: string, title: string, text: string, script: string, captions?: Record<string, string>}[]}} Told
  * @typedef {{id: string, points: number, of: number, reason: string | null, right: string, explanation: string}} Mark
  * @typedef {{answers: Record<string, string>, predicted: boolean}} Kept
  * @typedef {{section: HTMLElement, problem: HTMLElement, result: HTMLElement}} Place
@@ -92,7 +92,7 @@ export class Exercise {
     const world = this.told?.worlds.find(({ name }) => name === item?.world);
     if (!item || !world || this.kept.predicted || this.told?.open || this.current?.world === item.world) return;
     this.current = item;
-    const plot = world.start ?? /** @type {{plot: string}} */ (await this.ask("task", { id: item.id })).plot;
+    const { plot } = /** @type {{plot: string}} */ (await this.ask("task", { id: item.id }));
     this.preview(plot, world.title, this.language);
   }
 
@@ -298,6 +298,7 @@ export class Exercise {
   async start(item) {
     const { plot } = /** @type {{plot: string}} */ (await this.ask("task", { id: item.id, answer: this.kept.answers[item.id] ?? "" }));
     this.task = item;
+    this.places.get(item.id)?.section.scrollIntoView();
     this.now(item);
     this.open(plot, null);
   }
