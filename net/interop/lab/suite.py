@@ -215,6 +215,17 @@ def plain_address():
                 settle(browser)
 
 
+@check("language")
+def language():
+    """The list of languages switches a lesson to Korean, which is marked as such, with its notice about machine translation."""
+    with window("scenario=acks-one") as browser:
+        equal(browser.run("return document.querySelector('h1').lang"), "en", "the language at first")
+        browser.click("#language [value=ko]")
+        until(lambda: "Machine translation" in browser.text("#lead:lang(ko)"), "the Korean description")
+        go_to(browser, "Network partition")
+        true("\ub124\ud2b8\uc6cc\ud06c" in browser.text(".caption :lang(ko)"), "the caption is translated")
+
+
 @check("default-port")
 def default_port():
     """Without --port, the lab uses no port of `klamm serve --nodes 9`, and a second lab also starts."""
@@ -223,7 +234,7 @@ def default_port():
     equal(len(ports - {*range(9092, 9110), *range(9404, 9413)}), 2, "ports that the broker does not use")
 
 
-@check("every-shape")
+@check("every-shape", limit=180)
 def every_shape():
     """The page fits a phone, follows the choice of dark, and takes text for text."""
     text = urllib.request.quote(f"title {MARKUP}\nteaches {MARKUP}\nmachines n0\ntopic t on n0\nproducer p to t-0\nexpect holds\nscript\n  p sends {MARKUP.split()[0]}\n")

@@ -1,7 +1,9 @@
 //! What a world is at one of its events, as plain data.
 
+use bytes::Bytes;
 use klamm_core::types::{LeaderEpoch, Offset};
 use klamm_wire::messages::{Request, Response};
+use klamm_wire::{ApiKey, Records, frame};
 
 use super::sight::is_quiet;
 use super::story::host_name;
@@ -266,6 +268,7 @@ fn message(world: &World, tape: &Tape, it: &UnderWay<'_>) -> MessageState {
     let has_client = world.network.has_client(it.name.connection);
     let crcs = crcs(it.packet);
     let names = crcs.iter().filter_map(|crc| tape.content(*crc)).flat_map(|content| names(tape, content));
+    let records: Vec<String> = names.take(NAMED_MAX).collect();
     MessageState {
         name: it.name,
         from: it.from,
@@ -273,10 +276,10 @@ fn message(world: &World, tape: &Tape, it: &UnderWay<'_>) -> MessageState {
         sent: it.sent,
         arrives: it.arrives,
         text: said.as_ref().map_or_else(|| "Connection closed".to_owned(), |said| said.text.clone()),
-        records: names.take(NAMED_MAX).collect(),
         is_answer: matches!(it.packet, Packet::Reply(_) | Packet::ReplyFrame(..)),
         is_error: said.is_some_and(|said| said.is_error),
-        is_quiet: is_quiet(it.packet, has_client, it.name.direction),
+        is_quiet: records.is_empty() && is_quiet(it.packet, has_client, it.name.direction),
+        records,
     }
 }
 
@@ -292,31 +295,38 @@ pub(super) fn message_text(world: &World, tape: &Tape, name: &PacketName) -> Opt
     Some(format!("{what}{records} from {} to {}", host_name(world, found.from), host_name(world, found.to)))
 }
 
+/// The records of a Produce request or a Fetch response, one item for each partition. An encoded message is decoded.
+pub(super) fn payloads(packet: &Packet) -> Vec<Bytes> {
+    let of_request = |body: &Request| {
+        let Request::Produce(produce) = body else { return Vec::new() };
+        let partitions = produce.topic_data.iter().flat_map(|topic| &topic.partition_data);
+        partitions.filter_map(|data| data.records.as_ref()).map(Records::to_bytes).collect()
+    };
+    let of_response = |body: &Response| {
+        let Response::Fetch(fetch) = body else { return Vec::new() };
+        let partitions = fetch.responses.iter().flat_map(|topic| &topic.partitions);
+        partitions.filter_map(|data| data.records.as_ref()).map(Records::to_bytes).collect()
+    };
+    let found = match packet {
+        Packet::Request(request) => Some(of_request(&request.body)),
+        Packet::RequestFrame(bytes) if bytes.starts_with(&(ApiKey::Produce as i16).to_be_bytes()) => {
+            frame::decode_request(bytes.clone()).ok().map(|(_, body)| of_request(&body))
+        }
+        Packet::Reply(reply) => reply.body.as_ref().map(of_response),
+        Packet::ReplyFrame(ApiKey::Fetch, version, bytes) => {
+            frame::decode_response(bytes.clone(), ApiKey::Fetch, *version)
+                .ok()
+                .map(|(_, body)| of_response(&body))
+        }
+        _ => None,
+    };
+    found.unwrap_or_default()
+}
+
 /// Of the batches that a message carries.
 pub(super) fn crcs(packet: &Packet) -> Vec<u32> {
-    let records: Vec<&klamm_wire::Records> = match packet {
-        Packet::Request(request) => match &request.body {
-            Request::Produce(produce) => produce
-                .topic_data
-                .iter()
-                .flat_map(|topic| &topic.partition_data)
-                .filter_map(|data| data.records.as_ref())
-                .collect(),
-            _ => return Vec::new(),
-        },
-        Packet::Reply(reply) => match &reply.body {
-            Some(Response::Fetch(fetch)) => fetch
-                .responses
-                .iter()
-                .flat_map(|topic| &topic.partitions)
-                .filter_map(|data| data.records.as_ref())
-                .collect(),
-            _ => return Vec::new(),
-        },
-        _ => return Vec::new(),
-    };
     let mut crcs = Vec::new();
-    for bytes in records.into_iter().map(klamm_wire::Records::to_bytes) {
+    for bytes in payloads(packet) {
         let mut rest = &bytes[..];
         while let Some((entry, length)) = Entry::parse(rest).filter(|(_, length)| *length <= rest.len()) {
             crcs.push(entry.crc);

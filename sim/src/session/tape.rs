@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use klamm_core::disk::{DiskOp, DiskStep, LogOp, Owner};
 use klamm_core::sorted::SortedMap;
-use klamm_wire::messages::Request;
 
 use super::sight;
 use super::story::{Story, host_name};
@@ -372,6 +371,10 @@ impl World {
             let (_, strike) = tape.strikes.pop_front().expect("just looked at");
             tape.look_between(self);
             strike.hit(self, &mut tape);
+            // The world had no tape while a client sent a record for this action.
+            let requests = self.network.under_way().filter(|it| matches!(it.from, Host::Client(_)));
+            let records = requests.flat_map(|it| super::state::payloads(it.packet));
+            records.for_each(|records| tape.note_content(&[records]));
             tape.struck.push((self.events(), strike));
             tape.is_touched = true;
         }
@@ -421,12 +424,8 @@ impl World {
         if self.tape.0.is_none() {
             return;
         }
-        if let (Some(tape), Packet::Request(request)) = (&mut self.tape.0, packet)
-            && let Request::Produce(produce) = &request.body
-        {
-            let sent = produce.topic_data.iter().flat_map(|topic| &topic.partition_data);
-            sent.filter_map(|data| data.records.as_ref())
-                .for_each(|records| tape.note_content(&[records.to_bytes()]));
+        if let (Some(tape), Packet::Request(_) | Packet::RequestFrame(_)) = (&mut self.tape.0, packet) {
+            super::state::payloads(packet).into_iter().for_each(|records| tape.note_content(&[records]));
         }
         let is_quiet = sight::is_quiet(packet, self.network.has_client(index), direction);
         if let Some(tape) = self.tape.0.as_mut().filter(|_| !is_quiet) {

@@ -96,7 +96,7 @@ export class Wires {
     const kind = message.error ? "error" : message.answer ? "answer" : "request";
     const label = `${message.text}, from ${this.nameOf(message.from)} to ${this.nameOf(message.to)}`;
     const records = message.records.length > 3 ? `${message.records[0]} …` : message.records.join(" ");
-    const text = message.error ? "!" : records || (message.answer ? "✓" : message.text.replace("Incremental ", "").split(" ")[0]);
+    const text = message.error ? "!" : records || (message.answer ? "✓" : message.text.replace(/^(Incremental|Connection) /, "").split(" ")[0]);
     const element = el("button", { type: "button", class: `packet ${kind}`, title: label, "aria-label": label,
       onclick: () => this.choose(this.flights.get(message.name)?.message ?? message) }, text, el("i", { "aria-hidden": "true" }, "➜"));
     const way = /** @type {SVGPathElement} */ (svg("path", { class: `way ${kind}` }));
@@ -175,7 +175,7 @@ export class Wires {
     const way = isOneWay ? `${this.nameOf(from)} → ${this.nameOf(to)} ` : "";
     const traffic = only && faults.every((other) => other.only === only) ? `${only} traffic ` : "";
     const title = `Link between ${this.nameOf(from)} and ${this.nameOf(to)}: ${way}${traffic}${word}`;
-    const text = this.lanes.has(pairOf(from, to)) ? `${way}${traffic || word}` : "";
+    const text = this.lanes.has(pairOf(from, to)) ? `${way}${traffic && fault === "partition" ? `no ${traffic}` : `${traffic}${word}`}` : "";
     const label = el("li", { class: "broken", title, "aria-label": title }, sign, text ? el("span", {}, ` ${text.trim()}`) : "");
     place(label, line.getPointAtLength(line.getTotalLength() / 2));
     return label;

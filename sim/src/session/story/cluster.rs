@@ -86,7 +86,7 @@ impl Story {
                     self.add(Kind::Cluster, "", caption);
                 }
                 Event::LogCompacted { partition, end, .. } if !partition.topic.starts_with("__") => {
-                    self.add_about(Kind::Cluster, &format!("compact {partition}"), name, |nodes, s| {
+                    self.add_about(Kind::Cluster, &format!("compact {partition} {end}"), name, |nodes, s| {
                         format!("{nodes} compact{s} {partition} up to offset {end}")
                     });
                 }
