@@ -251,7 +251,10 @@ impl Branch {
             |request: &Request| Input::Request(id, as_sent(request, attempt.version, attempt.listener));
         let allowed = attempt.allowed_part(&self.rights(sender));
         let is_reduced = allowed.as_ref().is_none_or(|part| part.items.len() < attempt.items.len());
-        let twin = (is_reduced && !attempt.rule.is_read_only)
+        // A pending acknowledgement stores its position in the response, which denied ones shift. Only responses are judged then.
+        let is_shifted = matches!(attempt.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge)
+            && allowed.as_ref().is_some_and(|part| !part.items.is_empty());
+        let twin = (is_reduced && !is_shifted && !attempt.rule.is_read_only)
             .then(|| self.copy.try_on_twin(allowed.map(|part| input(&part.request(self.copy.wall_ms())))));
         let effects = self.copy.handle(input(&request));
         let changed = twin.and_then(|(twin, expected)| {
