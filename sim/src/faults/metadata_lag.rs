@@ -16,13 +16,13 @@ pub(super) const KIND: FaultKind = FaultKind {
     mix: Mix::Promise,
     machines: 2,
     chance: 300_000,
-    gap_ms: (1_000, 8_000),
+    gap_ms: (1_000, 4_000),
     strike,
     ease: |world| world.faults.lagging = None,
 };
 
 fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
-    let (nodes, lasts_ms) = (links::shuffled_nodes(world, random), random.between(1_200, 4_000));
+    let (nodes, lasts_ms) = (links::shuffled_nodes(world, random), random.between(1_500, 4_000));
     let mut fetching = Vec::new();
     for index in world.network.open().to_vec() {
         let connection = world.network.connection(index);

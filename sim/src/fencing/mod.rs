@@ -237,7 +237,7 @@ impl Monitor {
     }
 
     fn on_event(&mut self, view: &View<'_>, event: &Event) {
-        self.changes.observe(event);
+        self.changes.observe(view.now, event);
         let (node, since) = (view.node, self.tick);
         let id = |name: &TopicPartition| keys::resolve(view.image, &name.topic, Uuid::ZERO, name.partition);
         match event {

@@ -8,21 +8,25 @@ use klamm_wire::messages::Response;
 
 use super::keys::Item;
 use super::outcomes::outcome;
+use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 
 /// A request is late if so many elections, ISR expansions and changes of brokers happen while it is in flight.
 const LATE_CHANGES: u32 = 3;
+/// Changes within this time count as one: a single failure leads to several.
+const SAME_CHANGE_MS: u64 = 200;
 
 /// Counts state changes of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
     count: u32,
+    last: Time,
     /// For each connection between nodes, the count when its last request was sent.
     sent: Vec<Option<u32>>,
 }
 
 impl Changes {
-    pub(super) fn observe(&mut self, event: &Event) {
+    pub(super) fn observe(&mut self, now: Time, event: &Event) {
         let is_change = matches!(
             event,
             Event::LeaderElected { .. }
@@ -31,7 +35,9 @@ impl Changes {
                 | Event::BrokerFenced { .. }
                 | Event::BrokerUnfenced { .. }
         );
-        self.count += u32::from(is_change);
+        if is_change && now >= self.last.after_ms(SAME_CHANGE_MS) {
+            (self.count, self.last) = (self.count + 1, now);
+        }
     }
 
     pub(super) fn on_sent(&mut self, connection: usize) {

@@ -12,20 +12,30 @@ use crate::random::Stream;
 /// So many runs in a million have a client that lists offsets.
 const LISTER_CHANCE: u32 = 350_000;
 /// So many of a million runs with consumer groups have two consumers with one instance id.
-const TWINS_CHANCE: u32 = 400_000;
+const TWINS_CHANCE: u32 = 600_000;
+/// So many of a million clusters get lagging brokers although their mix of faults has none.
+const LAG_CHANCE: u32 = 200_000;
 /// Longer intervals between snapshots are those of runs that have turned them off.
 const SNAPSHOT_INTERVAL_MS_MAX: i64 = 600_000;
 
-/// Where brokers lag behind the metadata log, the controller takes two snapshots meanwhile.
-pub(super) fn snapshot_often(random: &mut Stream, machines: &mut [MachinePlan], faults: &[(usize, u64)]) {
-    if !faults.iter().any(|(index, _)| Some(*index) == faults::find(METADATA_LAG)) {
-        return;
+/// Adds lagging brokers to some clusters of every focus. Where brokers lag, the controller takes two snapshots meanwhile.
+pub(super) fn snapshot_often(
+    random: &mut Stream,
+    machines: &mut [MachinePlan],
+    faults: &mut Vec<(usize, u64)>,
+) {
+    let lag = faults::find(METADATA_LAG).expect("a fault of the table");
+    if !faults.iter().any(|(index, _)| *index == lag) {
+        if machines.len() == 1 || faults.is_empty() || !random.chance(LAG_CHANCE) {
+            return;
+        }
+        faults.push((lag, random.between(1_000, 3_000)));
     }
-    let interval_ms = i64::try_from(random.between(400, 900)).expect("small");
+    let interval_ms = i64::try_from(random.between(300, 700)).expect("small");
     for config in machines.iter_mut().map(|machine| &mut machine.config) {
         if config.metadata_snapshot_interval_ms <= SNAPSHOT_INTERVAL_MS_MAX {
             config.metadata_snapshot_interval_ms = config.metadata_snapshot_interval_ms.min(interval_ms);
-            config.metadata_idle_interval_ms = config.metadata_idle_interval_ms.min(interval_ms);
+            config.metadata_idle_interval_ms = config.metadata_idle_interval_ms.min(interval_ms / 2);
         }
     }
 }
