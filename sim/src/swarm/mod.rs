@@ -288,7 +288,7 @@ impl Plan {
             (&workload, focus.short_lifetimes),
             &mut faults,
         );
-        rare::snapshot_often(&mut Stream::new(seed, "snapshot interval"), &mut machines, &faults);
+        rare::snapshot_often(&mut Stream::new(seed, "snapshot interval"), &mut machines, &mut faults);
         Self {
             seed,
             luck: cuts.luck.map_or(seed, |luck| Stream::numbered(seed, "luck", luck).bits()),
