@@ -321,7 +321,7 @@ fn check_at_broker(
 
 /// Whether the broker rejected the credentials, as reported by `waiting::refused_login`.
 fn is_authentication_failure(failure: &Failure) -> bool {
-    ["authentication failed", "cannot log in"].iter().any(|start| failure.what.starts_with(start))
+    failure.what.starts_with("authentication failed")
 }
 
 async fn first_visit(console: &Console, caller: &Caller, fields: &Fields) -> Response {
