@@ -161,7 +161,9 @@ impl Stage<'_> {
         let outcome = transaction.outcome;
         match outcome.breaks(!there.is_empty(), missing.is_empty()) {
             Some(check) => {
-                violation(check, format!("{outcome}, but [{there}] is visible and [{missing}] is not"))
+                let missing = if missing.is_empty() { missing } else { format!(" and [{missing}] is not") };
+                let there = if there.is_empty() { "no record".to_owned() } else { format!("[{there}]") };
+                violation(check, format!("{outcome}, but {there} is visible{missing}"))
             }
             None => Ok(()),
         }
