@@ -193,8 +193,9 @@ impl Judge<'_> {
     /// Every named item has a result, and a listing has every allowed resource.
     fn check_complete(&self, level: Level, parent: &Entry, reference: Option<&Entry>) -> Result<(), String> {
         let attempt = self.attempt;
-        // A session omits partitions without changes.
-        let is_incremental = attempt.session.1 > 0 || attempt.api == ApiKey::ShareFetch;
+        // A session omits partitions without changes, and a page ends at `max.request.partition.size.limit`.
+        let is_incremental = attempt.session.1 > 0
+            || matches!(attempt.api, ApiKey::ShareFetch | ApiKey::DescribeTopicPartitions);
         for item in self.named(level) {
             let may_be_omitted = is_incremental && (!item.exists || attempt.allows(self.rights, item));
             if !may_be_omitted && !parent.children.iter().any(|entry| is_about(entry, item)) {
