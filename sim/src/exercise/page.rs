@@ -247,7 +247,6 @@ fn shown(exercise: &Exercise, language: &str) -> Value {
         let mut shown = translation.map_or_else(english, translated);
         shown["name"] = json!(world.name);
         shown["script"] = json!(listing(world));
-        shown["start"] = json!(initial_state(exercise, world));
         shown
     };
     let text = exercise.text(language);
@@ -304,13 +303,6 @@ fn listing(world: &Scenario) -> String {
         }
     }
     lines.join("\n")
-}
-
-/// A link to the cluster and clients of a scenario before its first step. It reveals no answer.
-fn initial_state(exercise: &Exercise, world: &Scenario) -> String {
-    let header: Vec<&str> = world.text.lines().take_while(|line| !is_script(line)).collect();
-    let text = format!("{}\nscript\n  moment start\n", header.join("\n"));
-    Plot::new(Subject::Text(text), exercise.seed).link()
 }
 
 fn form(form: &Form) -> Value {

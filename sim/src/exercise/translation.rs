@@ -96,10 +96,6 @@ mod tests {
             ["Titel", "Zwei Zeilen", "Repariert"]
         );
         assert_eq!(
-            ask(lab, &json!({ "do": "begin", "plot": world["start"] }))["worlds"][0]["moments"][0][0],
-            "start"
-        );
-        assert_eq!(
             ask(lab, &json!({ "do": "exercise", "name": "mine", "language": "ko" }))["language"],
             "en"
         );
