@@ -221,8 +221,10 @@ mod tests {
             let mut pairs = pairs.filter(|(one, other)| one < other);
             pairs.find_map(|(one, other)| moment.compare(&metadata, one, other))
         };
-        let stretches = pair(&travel(2, &options, Point::Event(events / 2))).expect("two controllers");
-        assert!(stretches.iter().any(Stretch::is_same), "{stretches:?}");
+        // A lagging broker may have nothing in common with another node for a while.
+        let moments = (2..8).map(|eighths| travel(2, &options, Point::Event(events * eighths / 8)));
+        let stretches = moments.filter_map(|moment| pair(&moment)).find(|it| it.iter().any(Stretch::is_same));
+        let stretches = stretches.expect("two nodes share a part of the metadata log");
         assert!(stretches.windows(2).all(|pair| pair[0].to == pair[1].from), "{stretches:?}");
     }
 }

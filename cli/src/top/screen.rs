@@ -96,11 +96,7 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
     ));
     lines.push(String::new());
     let groups = groups(before, now, seconds, left);
-    lines.extend(table_lines(
-        false,
-        &["GROUP", "STATE", "MEMBERS", "TO READ", "READ PER SECOND"],
-        groups,
-    ));
+    lines.extend(table_lines(false, &["GROUP", "STATE", "MEMBERS", "TO READ", "READ PER SECOND"], groups));
     if !told.is_empty() {
         lines.push(String::new());
         lines.extend(told);
