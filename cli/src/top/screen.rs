@@ -182,6 +182,6 @@ mod tests {
         let begin = Instant::now();
         let found = elections(&look(begin, Some(1), 0, 0), &look(begin, None, 0, 0));
         assert_eq!(found.len(), 1);
-        assert_eq!(found[0].words(), "22:13:20  orders-0 and 2 more: nobody leads after broker 1");
+        assert_eq!(found[0].words(), "22:13:20  orders-0 and 2 more: the leader is now none (was broker 1)");
     }
 }

@@ -110,7 +110,7 @@ impl Panel {
         let file = if self.is_secured { " --command-config client.properties" } else { "" };
         print_commands(&format!("{}{file}", server_option(&address)), &[]);
         print_line("");
-        print_line("Press Ctrl-C to stop.");
+        print_line("Ctrl-C stops the node.");
     }
 }
 
@@ -127,7 +127,7 @@ pub(super) fn controller(address: SocketAddr, web: Web, http: Option<&Http>, con
     print_line(&format!("  address  {}", bold(&address.to_string(), context)));
     print_http(web, http);
     print_line("");
-    print_line("Press Ctrl-C to stop.");
+    print_line("Ctrl-C stops the node.");
 }
 
 /// What a cluster in one process says.
@@ -170,7 +170,7 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
     let last = cluster.members.len();
     print_commands(&server, &[format!("cluster status{server}"), format!("cluster kill {last}{data}")]);
     print_line("");
-    print_line("Press Ctrl-C to stop all nodes.");
+    print_line("Ctrl-C stops all nodes.");
 }
 
 /// Where health and metrics are served, or why they are not.
