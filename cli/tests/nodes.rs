@@ -55,7 +55,7 @@ fn wrong_options_for_nodes_are_told_before_anything_starts() {
         (&["--nemesis", "kill"], "--nodes"),
         (&["--nodes=3", "--nemesis=fire"], "kill, pause, partition"),
         (&["--nodes=3", "--bootstrap=localhost:1"], "cannot be used with"),
-        (&["--nodes=2", "--min-insync-replicas=3"], "2 replicas"),
+        (&["--nodes=2", "--min-insync-replicas=3"], "replication factor is 2"),
         (&["--broker=klamm"], "--nodes"),
         (&["--nodes=1", "--broker=kafka {port}"], "{properties}"),
     ] {

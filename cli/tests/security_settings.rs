@@ -241,7 +241,7 @@ fn clients_name_or_refuse_what_they_cannot_honour() {
         ("ssl.truststore.location=/x", "ssl.truststore.location has no effect"),
         (
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.login.class=a.B",
-            "cannot honour sasl.login.class",
+            "cannot apply sasl.login.class",
         ),
         (
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.confg=hush",

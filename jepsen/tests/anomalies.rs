@@ -325,7 +325,7 @@ fn a_transaction_that_is_seen_in_part_is_g_single_and_allowed() {
     let steps = found(&part, Anomaly::GSingle, |it| it.steps.join("; "));
     assert_eq!(
         steps,
-        ["#4 polled :x up to :o, and #3 sent :a behind it; #3 sent :a to :y, and #4 polled it"]
+        ["#4 polled :x up to :o, and #3 sent :a at a later offset; #3 sent :a to :y, and #4 polled it"]
     );
     assert!(!shows(&story("[0 :o]"), Anomaly::GSingle));
 }

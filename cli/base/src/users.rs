@@ -203,7 +203,7 @@ mod tests {
             assert_eq!((&*record.name, record.stored_key.is_empty()), ("alice", false));
         }
         for (text, word) in [
-            ("alice", "reads"),
+            ("alice", "expected SCRAM-SHA-256="),
             ("SCRAM-SHA-1=[name=a,password=hush]", "neither"),
             ("SCRAM-SHA-256=[password=hush]", "`name`"),
             ("SCRAM-SHA-256=[name=a]", "`password`"),
