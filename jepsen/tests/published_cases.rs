@@ -412,7 +412,9 @@ fn writes_in_opposite_orders_are_g0() {
     let steps = found(&verdict, Anomaly::G0, |it| it.steps.join("; "));
     assert_eq!(
         steps,
-        ["#2 sent :a to :x, and #3 sent :b behind it; #3 sent :b to :y, and #2 sent :a behind it"]
+        [
+            "#2 sent :a to :x, and #3 sent :b at a later offset; #3 sent :b to :y, and #2 sent :a at a later offset"
+        ]
     );
     assert_eq!(verdict.groups[&Anomaly::G0].violations, 0, "writes are not isolated");
 }
@@ -441,7 +443,10 @@ fn a_circle_of_a_poll_and_a_write_is_g1c_and_allowed() {
          1 ok     txn [[:poll {:x [[0 :a]]}] [:send :y [1 :b]]]",
     );
     let steps = found(&verdict, Anomaly::G1c, |it| it.steps.join("; "));
-    assert_eq!(steps, ["#2 sent :a to :x, and #3 polled it; #3 sent :b to :y, and #2 sent :c behind it"]);
+    assert_eq!(
+        steps,
+        ["#2 sent :a to :x, and #3 polled it; #3 sent :b to :y, and #2 sent :c at a later offset"]
+    );
     assert_eq!(verdict.groups[&Anomaly::G1c].violations, 0);
 }
 

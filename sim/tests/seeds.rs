@@ -127,6 +127,11 @@ const MENDED: &[(u64, &str)] = &[
 
 /// The same of worlds of one machine, and of clusters.
 const MENDED_OF_A_SIZE: &[(Size, u64, &str)] = &[
+    (
+        Size::Small,
+        6_318,
+        "retention was expected of a replica whose move the controller had not recorded yet",
+    ),
     (Size::One, 4_487_940_247, "a static member forgot what it had to give up"),
     (
         Size::One,

@@ -11,6 +11,12 @@ impl Node {
         Some(log.producers().iter().map(|(id, state)| (id, state.txn_first_offset().is_some())))
     }
 
+    /// Whether the local replica is out of use because it moves between log directories, or the controller has not recorded its
+    /// directory yet. Nothing of it expires meanwhile.
+    pub fn awaits_directory(&self, id: TopicIdPartition) -> bool {
+        self.partitions.get(&id).is_some_and(|partition| !partition.is_usable())
+    }
+
     /// Whether this node has loaded the partition as its group or transaction coordinator.
     pub fn coordinates(&self, name: &TopicPartition) -> bool {
         match &*name.topic {

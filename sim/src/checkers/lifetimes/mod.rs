@@ -136,6 +136,10 @@ fn observed(cx: &mut Context<'_>, state: &mut NodeState, event: &Event) {
         }
         Event::LoggedIn { .. } => state.connections.login_limit_ms = sessions::login_limit_ms(cx, event),
         _ => {
+            if matches!(event, Event::LogLoaded { .. }) {
+                // The periodic checks skip a log while it is closed, so the wait for them starts again.
+                state.overdue.clear();
+            }
             state.brokers.observed(cx, event);
             replicas::observed(cx, state, event);
         }
@@ -156,7 +160,7 @@ pub(crate) fn after_input(world: &mut World, node: NodeId) {
         let mut due = Vec::new();
         for log in state.replicas.logs() {
             producers::sweep(cx, log, &mut due);
-            if !state.replicas.leads(&log.name) {
+            if !state.replicas.leads(&log.name) || cx.process.node.awaits_directory(log.id) {
                 continue;
             }
             retention::sweep(cx, &state.topics, log, &mut due);
