@@ -266,8 +266,9 @@ def solution(name):
 
 
 def do_by_hand(browser, moment, deed):
-    """Goes to a moment of the script, clicks a machine, and does something to it."""
-    go_to(browser, f"Moment \u201c{moment}\u201d")
+    """Goes to a moment of the script, if one is given, clicks a machine, and does something to it."""
+    if moment:
+        go_to(browser, f"Moment \u201c{moment}\u201d")
     # What is clicked must not lie below the controls, which stay at the top.
     browser.run("document.querySelector('.machines').scrollIntoView({ block: 'center' })")
     browser.click(f".machines li:nth-child({int(deed.split()[1][1:]) + 1}) button")
@@ -298,8 +299,9 @@ def exercise():
                 browser.run("document.querySelector('.story').remove()")
                 browser.click(f"#item-{name} .begin")
                 until(lambda: "Initial state" in browser.text(".story [aria-current]"), "the run of the task", 30)
-                for moment, deed in deeds:
-                    do_by_hand(browser, moment, deed)
+                # The step of a moment shows the state before the actions at that moment.
+                for before, (moment, deed) in zip([None, *(moment for moment, _ in deeds)], deeds, strict=False):
+                    do_by_hand(browser, moment if moment != before else None, deed)
                 # Both are read at once, so the result does not depend on how fast the page plays forward.
                 both = (f"return document.querySelector('#item-{name}').innerText.includes('Goal reached.') "
                         "&& [document.querySelector('.partitions').innerText]")
