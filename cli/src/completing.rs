@@ -9,7 +9,7 @@ use std::time::Duration;
 use clap::{Arg, Command, CommandFactory as _};
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use clap_complete::env::CompleteEnv;
-use klamm_core::client::admin::{AdminCall, AdminReply};
+use klamm_client::admin::{AdminCall, AdminReply};
 use klamm_core::flaw::Flaw;
 
 use crate::Klamm;

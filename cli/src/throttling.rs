@@ -5,9 +5,7 @@ use std::io;
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
 
-use klamm_core::client::admin::{
-    ClusterBroker, ConfigChange, ConfigResource, ConfigResourceType, Reassignment,
-};
+use klamm_client::admin::{ClusterBroker, ConfigChange, ConfigResource, ConfigResourceType, Reassignment};
 use klamm_core::types::TopicPartition;
 use klamm_wire::Str;
 

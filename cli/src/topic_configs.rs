@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::{ConfigEntry, ConfigResource, ConfigResourceType};
+use klamm_client::admin::{ConfigEntry, ConfigResource, ConfigResourceType};
 use klamm_wire::Str;
 
 use crate::connection::AdminSession;

@@ -41,6 +41,7 @@ mod transaction;
 pub mod types;
 
 pub use group::topic_pattern_fault;
+#[cfg(feature = "client")]
 pub use klamm_client as client;
 pub(crate) use klamm_common::rng;
 pub use klamm_common::rng::Rng;

@@ -7,19 +7,19 @@ mod support;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::admin::{
+use klamm_client::ClusterConfig;
+use klamm_client::admin::{
     Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId, ConfigChange,
     ConfigResource, ConfigResourceType, NewTopic,
 };
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Assignor, Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, GroupConfig,
     OffsetReset, StartAt,
 };
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Acks, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError,
 };
+use klamm_core::Rng;
 use klamm_core::config::Config;
 use klamm_core::flaw::Flaw;
 use klamm_core::types::TopicPartition;
@@ -730,7 +730,7 @@ fn a_broker_is_no_controller() {
 /// Goal: a client whose only connection is on its way sleeps until something comes or its time is over.
 #[test]
 fn a_client_that_connects_sleeps() {
-    use klamm_core::client::{ClientEffect, ClientInput, ClientMachine as _};
+    use klamm_client::{ClientEffect, ClientInput, ClientMachine as _};
     use klamm_core::time::{Now, Timestamp};
     let now = Now { monotonic: Timestamp(5_000_000_000), wall_ms: 0 };
     let mut effects = Vec::new();

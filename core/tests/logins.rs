@@ -5,12 +5,12 @@ mod link;
 mod support;
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::admin::{
+use klamm_client::ClusterConfig;
+use klamm_client::admin::{
     Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId, DelegationToken, NewToken,
     UserChange,
 };
+use klamm_core::Rng;
 use klamm_core::config::{Config, MechanismConfig, SecurityProtocol, Settings};
 use klamm_core::edge::{CloseReason, Input, encode_reply, token_request};
 use klamm_core::event::Event;

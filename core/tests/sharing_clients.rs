@@ -7,16 +7,14 @@ mod support;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::admin::{
+use klamm_client::ClusterConfig;
+use klamm_client::admin::{
     Admin, AdminCall, AdminCommand, AdminOutcome, CallId, ConfigChange, ConfigResource, ConfigResourceType,
     NewTopic,
 };
-use klamm_core::client::producer::{Producer, ProducerCommand, ProducerConfig, ProducerRecord, RecordId};
-use klamm_core::client::share::{
-    Decision, ShareCommand, ShareConfig, ShareConsumer, ShareOutcome, SharedRecord,
-};
+use klamm_client::producer::{Producer, ProducerCommand, ProducerConfig, ProducerRecord, RecordId};
+use klamm_client::share::{Decision, ShareCommand, ShareConfig, ShareConsumer, ShareOutcome, SharedRecord};
+use klamm_core::Rng;
 use klamm_core::config::Config;
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ApiKey, ErrorCode};

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::consumer::{Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, StartAt};
-use klamm_core::client::producer::{
+use klamm_client::consumer::{Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, StartAt};
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
-use klamm_core::client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef};
+use klamm_client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef};
+use klamm_core::Rng;
 use klamm_core::time::{Now, Timestamp};
 use klamm_core::types::TopicPartition;
 use klamm_wire::batch::{BatchBuilder, Codec};

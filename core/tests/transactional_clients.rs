@@ -7,16 +7,16 @@ mod support;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::admin::{Admin, AdminCall, AdminCommand, AdminOutcome, CallId, NewTopic};
-use klamm_core::client::consumer::{
+use klamm_client::ClusterConfig;
+use klamm_client::admin::{Admin, AdminCall, AdminCommand, AdminOutcome, CallId, NewTopic};
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, GroupConfig, Isolation, OffsetReset, StartAt,
 };
-use klamm_core::client::pipeline::{Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
-use klamm_core::client::producer::{
+use klamm_client::pipeline::{Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
+use klamm_client::producer::{
     GroupOffsets, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_core::Rng;
 use klamm_core::config::Config;
 use klamm_core::types::TopicPartition;
 use klamm_wire::messages::Response;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io;
 
 use bytes::Bytes;
-use klamm_core::client::frames;
+use klamm_client::frames;
 use klamm_wire::frame::{self, RequestHeader};
 use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, Str};

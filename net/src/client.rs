@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use bytes::{Buf as _, Bytes, BytesMut};
-use klamm_core::client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef, frames};
+use klamm_client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef, frames};
 use klamm_core::security::sasl::LoginError;
 use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, Secret};

@@ -1,6 +1,6 @@
 //! Who may do what, as commands and pages read, change and explain it.
 
-use klamm_core::client::admin::{ApiError, ConfigEntry, ConfigResource, ConfigResourceType};
+use klamm_client::admin::{ApiError, ConfigEntry, ConfigResource, ConfigResourceType};
 use klamm_core::config::parse_boolean;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::{

@@ -6,9 +6,9 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::consumer::{Assignor, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
-use klamm_core::client::producer::{Acks, ProducerConfig};
+use klamm_client::ClusterConfig;
+use klamm_client::consumer::{Assignor, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
+use klamm_client::producer::{Acks, ProducerConfig};
 use klamm_core::config::{SecurityProtocol, TlsSettings, parse_boolean};
 use klamm_core::security::delegation::TOKEN_AUTH;
 use klamm_core::security::sasl::{Credentials, Mechanism};

@@ -11,11 +11,9 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
+use klamm_client::admin::{Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId};
+use klamm_client::{ClientMachine, ClusterConfig};
 use klamm_core::Rng;
-use klamm_core::client::admin::{
-    Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId,
-};
-use klamm_core::client::{ClientMachine, ClusterConfig};
 use klamm_core::config::SecurityProtocol;
 use klamm_net::TokioPlatform;
 use klamm_net::bearer::Bearer;

@@ -5,10 +5,10 @@ use std::io;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerOutcome, ConsumerRecord, StartAt,
 };
-use klamm_core::client::{ClientEffect, ClientInput, ClientMachine};
+use klamm_client::{ClientEffect, ClientInput, ClientMachine};
 use klamm_core::time::{Now, Timestamp};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_net::client::Client;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ByName, ByPartition, DescribedTopic, GroupDescription, GroupListing, GroupMember, ShareOffset,
 };
 use klamm_core::types::{Offset, TopicPartition};

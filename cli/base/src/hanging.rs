@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_core::client::admin::{ProducerState, TransactionFilter};
+use klamm_client::admin::{ProducerState, TransactionFilter};
 use klamm_core::types::{BrokerId, TopicPartition};
 use klamm_wire::{ErrorCode, Str};
 

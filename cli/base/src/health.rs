@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ClusterBroker, ClusterDescription, DescribedPartition, DescribedTopic, QuorumDescription, QuorumReplica,
 };
-use klamm_core::client::operations::quorum::{current_replica, leader_time_ms, replacement, voter};
+use klamm_client::operations::quorum::{current_replica, leader_time_ms, replacement, voter};
 use klamm_wire::Str;
 
 use crate::render::counted;

@@ -1,6 +1,6 @@
 //! Names that are too long for a request.
 
-use klamm_core::client::admin::AdminCall;
+use klamm_client::admin::AdminCall;
 use klamm_wire::Str;
 
 use crate::exit::{Exit, Failure};

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, Read as _};
 use std::pin::pin;
 
 use bytes::Bytes;
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError,
 };
 use klamm_net::client::Client;

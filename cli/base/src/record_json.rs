@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::consumer::ConsumerRecord;
 use klamm_wire::Str;
 use serde_json::{Value, json};
 

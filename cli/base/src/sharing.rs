@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use klamm_core::client::consumer::{ConsumerConfig, ConsumerRecord};
-use klamm_core::client::share::{
+use klamm_client::consumer::{ConsumerConfig, ConsumerRecord};
+use klamm_client::share::{
     Decision, ShareCommand, ShareConfig, ShareConsumer, ShareError, ShareOutcome, SharedRecord,
 };
 use klamm_net::client::Client;

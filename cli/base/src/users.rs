@@ -1,6 +1,6 @@
 //! Passwords of users on their way to the metadata: salted here, so that no broker ever sees one.
 
-use klamm_core::client::admin::UserChange;
+use klamm_client::admin::UserChange;
 use klamm_core::security::sasl::{Credential, ITERATIONS, ITERATIONS_DEFAULT, Scram};
 use klamm_wire::metadata_records::UserScramCredentialRecord;
 use klamm_wire::{Secret, Str};

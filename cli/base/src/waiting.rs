@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use klamm_core::client::{ClientMachine, NodeRef};
+use klamm_client::{ClientMachine, NodeRef};
 use klamm_net::client::{Client, Peer};
 use klamm_wire::ApiKey;
 use tokio::runtime::Runtime;

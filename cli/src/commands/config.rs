@@ -1,9 +1,7 @@
 //! `klamm config`.
 
 use clap::{Args, Subcommand, ValueEnum};
-use klamm_core::client::admin::{
-    ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource,
-};
+use klamm_client::admin::{ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource};
 use serde_json::{Value, json};
 
 use crate::connection::{AdminSession, ClusterOptions, all_or_failure};

@@ -105,7 +105,7 @@ fn list(context: &Context, admin: &mut AdminSession) -> Outcome {
     if context.is_json() {
         // Scripts need all of them, and wait for it.
         let groups = admin.list_groups()?;
-        let entry = |group: &klamm_core::client::admin::GroupListing| {
+        let entry = |group: &klamm_client::admin::GroupListing| {
             json!({
                 "group": &*group.group_id,
                 "state": &*group.state,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use klamm_core::client::admin::{QuotaMatch, QuotasByEntity};
+use klamm_client::admin::{QuotaMatch, QuotasByEntity};
 use klamm_core::quota::{Entity, Part};
 use klamm_wire::{F64, Str};
 use serde_json::{Map, Value, json};

@@ -128,7 +128,7 @@ fn next(looks: &mpsc::Receiver<Looked>) -> Looked {
 
 fn as_json(before: &Look, now: &Look) -> Value {
     let seconds = now.at.duration_since(before.at).as_secs_f64();
-    let broker = |broker: &klamm_core::client::admin::ClusterBroker| {
+    let broker = |broker: &klamm_client::admin::ClusterBroker| {
         let load = now.loads.get(&broker.id).copied().unwrap_or_default();
         json!({ "id": broker.id, "fenced": broker.is_fenced, "leads": load.leads, "replicas": load.replicas, "in_sync": load.in_sync })
     };

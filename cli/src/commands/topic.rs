@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource, DescribedPartition,
     DescribedTopic, NewTopic,
 };

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use clap::{Args, Subcommand};
-use klamm_core::client::admin::UserChange;
+use klamm_client::admin::UserChange;
 use klamm_core::security::sasl::Scram;
 use serde_json::{Value, json};
 

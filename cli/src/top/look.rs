@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use klamm_core::client::admin::{ClusterDescription, DescribedTopic};
+use klamm_client::admin::{ClusterDescription, DescribedTopic};
 use klamm_core::types::{BrokerId, Offset, TopicPartition};
 use klamm_wire::Str;
 

@@ -75,7 +75,7 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
         now.ills.words(),
         String::new(),
     ];
-    let broker = |broker: &klamm_core::client::admin::ClusterBroker| {
+    let broker = |broker: &klamm_client::admin::ClusterBroker| {
         let load = now.loads.get(&broker.id).copied().unwrap_or_default();
         let state = if broker.is_fenced { "FENCED" } else { "serving" };
         let role = if now.cluster.controller == Some(broker.id) { "controller" } else { "" };
@@ -141,7 +141,7 @@ fn groups(before: &Look, now: &Look, seconds: f64, most: usize) -> Vec<Vec<Strin
 mod tests {
     use std::time::{Duration, Instant};
 
-    use klamm_core::client::admin::{ClusterBroker, ClusterDescription};
+    use klamm_client::admin::{ClusterBroker, ClusterDescription};
     use klamm_core::types::TopicPartition;
 
     use super::*;

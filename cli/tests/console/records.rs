@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use klamm_cli::connection::{ClusterOptions, entropy, runtime, spawn};
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
 use serde_json::Value;

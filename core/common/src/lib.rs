@@ -10,6 +10,7 @@ extern crate std;
 
 pub mod epochs;
 pub mod flaw;
+pub mod operations;
 pub mod probe;
 pub mod quota;
 pub mod rng;

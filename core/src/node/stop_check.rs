@@ -11,13 +11,13 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use klamm_common::operations::description::QuorumDescription;
+use klamm_common::operations::quorum::Liveness;
+use klamm_common::operations::safety::{PartitionView, Reason, StopCheck};
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::describe_quorum_request::{PartitionData, TopicData};
 use klamm_wire::messages::{DescribeQuorumRequest, DescribeQuorumResponse, ListOffsetsRequest, Response};
 
-use crate::client::admin::QuorumDescription;
-use crate::client::operations::quorum::Liveness;
-use crate::client::operations::safety::{PartitionView, Reason, StopCheck};
 use crate::config::Config;
 use crate::edge::{Channel, Effects, Purpose};
 use crate::image::MetadataImage;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use klamm_core::client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef, frames};
+use klamm_client::{ClientEffect, ClientInput, ClientMachine, ClientRequest, NodeRef, frames};
 use klamm_core::edge::{ConnId, Input, ListenerKind, encode_reply, parse_request};
 use klamm_core::security::sasl::LoginError;
 use klamm_wire::ApiKey;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
-use klamm_core::client::operations::quorum::Liveness;
+use klamm_client::operations::quorum::Liveness;
 use klamm_core::edge::Input;
 use klamm_core::node::Node;
 use klamm_core::types::BrokerId;

@@ -5,12 +5,12 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::consumer::{Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, StartAt};
-use klamm_core::client::producer::{
+use klamm_client::ClusterConfig;
+use klamm_client::consumer::{Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, StartAt};
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_core::Rng;
 use klamm_core::types::TopicPartition;
 use klamm_jepsen::history::{Atom, Kind, Record};
 use klamm_net::broker::BrokerConnection;

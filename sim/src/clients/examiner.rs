@@ -2,11 +2,11 @@
 //! everything that was promised in the input is processed, once.
 
 use bytes::Bytes;
-use klamm_core::Rng;
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, Isolation, OffsetReset,
     StartAt,
 };
+use klamm_core::Rng;
 use klamm_core::types::TopicPartition;
 use klamm_wire::Str;
 

@@ -1,8 +1,6 @@
 //! Drives a client machine of the core, the same that programs use, over simulated connections.
 
-use klamm_core::client::{
-    ClientEffect as Effect, ClientInput as Input, ClientMachine, ClusterConfig, NodeRef,
-};
+use klamm_client::{ClientEffect as Effect, ClientInput as Input, ClientMachine, ClusterConfig, NodeRef};
 use klamm_core::edge::ListenerKind;
 use klamm_core::flaw::Flaw;
 use klamm_core::sorted::SortedMap;

@@ -1,10 +1,10 @@
 //! A producer as programs use it: the client machine of the core, with batches, retries and epochs of its own. What it says
 //! of each record is held against the log like the word of any other producer: that it is written, or that it is not.
 
-use klamm_core::Rng;
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Acks, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId as Number,
 };
+use klamm_core::Rng;
 use klamm_core::flaw::Flaw;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::{LeaderEpoch, TopicPartition};

@@ -4,12 +4,10 @@
 //! For each record that it reads it writes where that stands and what it is, so that whoever reads the output can tell what
 //! was processed, and how often.
 
+use klamm_client::consumer::{Assignor, ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset};
+use klamm_client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
+use klamm_client::producer::{ProducerConfig, ProducerRecord};
 use klamm_core::Rng;
-use klamm_core::client::consumer::{
-    Assignor, ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset,
-};
-use klamm_core::client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
-use klamm_core::client::producer::{ProducerConfig, ProducerRecord};
 use klamm_core::flaw::Flaw;
 use klamm_wire::Str;
 

@@ -1,6 +1,6 @@
 //! Exactly-once pipelines: workers that share a group, what they read and write, and who examines it.
 
-use klamm_core::client::consumer::Assignor;
+use klamm_client::consumer::Assignor;
 use klamm_core::types::TopicPartition;
 
 use super::topics::TopicPlan;

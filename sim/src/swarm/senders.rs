@@ -1,6 +1,6 @@
 //! Producers as programs use them, beside those of the simulator's own.
 
-use klamm_core::client::producer::Acks;
+use klamm_client::producer::Acks;
 
 use super::workload::{pick_some, start};
 use crate::clients::sender::SenderConfig;

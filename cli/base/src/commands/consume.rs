@@ -5,9 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
-use klamm_core::client::consumer::{
-    ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset, StartAt,
-};
+use klamm_client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset, StartAt};
 use klamm_core::types::TopicPartition;
 
 use crate::connection::{AdminSession, ClusterOptions, split};

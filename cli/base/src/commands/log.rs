@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::consumer::ConsumerRecord;
 use klamm_core::log::inspect::{BatchRow, FileKind, batches, offset_index, producer_snapshot, time_index};
 use klamm_core::types::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC, TopicPartition};
 use klamm_wire::DecodeError;

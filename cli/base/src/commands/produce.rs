@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use klamm_core::client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
+use klamm_client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
 use klamm_wire::ErrorCode;
 use klamm_wire::batch::Codec;
 use serde_json::{Value, json};

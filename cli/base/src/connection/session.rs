@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, ApiError, BrokerApis, ByName,
     ByPartition, CallId, ClusterBroker, ClusterDescription, ConfigChange, ConfigEntry, ConfigResource,
     ConfigResourceType, CreatedTopic, DelegationToken, DescribedTopic, ElectionType, FeatureDescription,
@@ -12,7 +12,7 @@ use klamm_core::client::admin::{
     NewTopic, NewVoter, ProducerState, QuorumDescription, QuotaFilter, QuotasByEntity, Reassignment,
     ShareOffset, TransactionDescription, TransactionFilter, TransactionListing, UserChange,
 };
-use klamm_core::client::consumer::CommittedOffset;
+use klamm_client::consumer::CommittedOffset;
 use klamm_core::quota::Entity;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::{Acl, Filter};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::UserChange;
+use klamm_client::admin::UserChange;
 use klamm_core::quota::Entity;
 use klamm_core::security::acl::{Acl, Asker, Filter, Host, Operation, PatternType, Permission, ResourceType};
 use klamm_core::security::sasl::Scram;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::LogDir;
+use klamm_client::admin::LogDir;
 use klamm_core::security::acl::Operation;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::{ErrorCode, Str};

@@ -16,7 +16,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{MethodRouter, get};
 use bytes::Bytes;
 use http_body::Frame;
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::consumer::ConsumerRecord;
 use tokio::sync::mpsc;
 
 use super::fields::Fields;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Instant;
 
-use klamm_core::client::admin::GroupListing;
+use klamm_client::admin::GroupListing;
 use klamm_core::types::TopicPartition;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::Str;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::{ClusterDescription, FeatureDescription, LogDir, QuorumDescription};
+use klamm_client::admin::{ClusterDescription, FeatureDescription, LogDir, QuorumDescription};
 use klamm_core::security::acl::Operation;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::{ErrorCode, Str};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use klamm_core::client::admin::DescribedTopic;
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::admin::DescribedTopic;
+use klamm_client::consumer::ConsumerRecord;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_wire::Str;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};

@@ -1,6 +1,6 @@
 //! Records: found by place, time and content, and sent.
 
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::consumer::ConsumerRecord;
 use klamm_net::untrusted::truncated;
 use klamm_reports::html::{Cell, Page, escaped};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, OffsetReset, StartAt,
 };
-use klamm_core::client::{ClientEffect, ClientInput, ClientMachine};
+use klamm_client::{ClientEffect, ClientInput, ClientMachine};
 use klamm_core::time::{Now, Timestamp};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_net::client::Client;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use klamm_core::client::consumer::ConsumerRecord;
+use klamm_client::consumer::ConsumerRecord;
 use klamm_core::types::Offset;
 
 use super::scan::Ranges;

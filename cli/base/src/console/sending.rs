@@ -1,8 +1,8 @@
 //! Sending a record by hand.
 
 use bytes::Bytes;
-use klamm_core::client::consumer::ConsumerRecord;
-use klamm_core::client::producer::{
+use klamm_client::consumer::ConsumerRecord;
+use klamm_client::producer::{
     Header, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
 use klamm_net::untrusted::is_hidden;

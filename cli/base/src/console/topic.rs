@@ -1,6 +1,6 @@
 //! One topic: its partitions, who reads it, its settings, and what can be done to it.
 
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource, DescribedTopic,
 };
 use klamm_core::config::topic_setting_doc;

@@ -1,6 +1,6 @@
 //! Topics: a list with search, and making one.
 
-use klamm_core::client::admin::{ConfigResource, ConfigResourceType, ConfigSource, DescribedTopic, NewTopic};
+use klamm_client::admin::{ConfigResource, ConfigResourceType, ConfigSource, DescribedTopic, NewTopic};
 use klamm_reports::html::{Cell, Page, escaped};
 use klamm_wire::Str;
 

@@ -1,6 +1,6 @@
 //! Transactions: those that are open, and those that hang.
 
-use klamm_core::client::admin::{HangingTransaction, ProducerState, TransactionFilter};
+use klamm_client::admin::{HangingTransaction, ProducerState, TransactionFilter};
 use klamm_core::types::TopicPartition;
 use klamm_reports::html::{Cell, Page};
 use klamm_wire::Str;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
-use klamm_core::client::operations::placement::TooFewBrokers;
-use klamm_core::client::operations::quorum::{is_static, voter};
+use klamm_client::operations::placement::TooFewBrokers;
+use klamm_client::operations::quorum::{is_static, voter};
 use klamm_core::types::TopicPartition;
 use klamm_wire::ErrorCode;
 use serde_json::json;

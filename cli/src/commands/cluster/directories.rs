@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::admin::LogDir;
+use klamm_client::admin::LogDir;
 use klamm_core::types::TopicPartition;
 use klamm_wire::Str;
 

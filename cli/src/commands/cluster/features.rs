@@ -1,8 +1,8 @@
 //! `klamm cluster features`: what all nodes have agreed on.
 
 use clap::Args;
-use klamm_core::client::admin::{FeatureDescription, FeatureDirection, FeatureUpdate};
-use klamm_core::client::operations::quorum::is_static;
+use klamm_client::admin::{FeatureDescription, FeatureDirection, FeatureUpdate};
+use klamm_client::operations::quorum::is_static;
 use klamm_wire::Str;
 use serde_json::{Value, json};
 

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::admin::{ElectionType, Reassignment};
-use klamm_core::client::operations::placement::{Assignment, Layout};
+use klamm_client::admin::{ElectionType, Reassignment};
+use klamm_client::operations::placement::{Assignment, Layout};
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 use serde_json::{Value, json};

@@ -5,8 +5,8 @@ use std::net::{TcpStream, ToSocketAddrs as _};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use klamm_core::client::admin::{ClusterBroker, ConfigResource, ConfigResourceType};
-use klamm_core::client::operations::quorum::majority;
+use klamm_client::admin::{ClusterBroker, ConfigResource, ConfigResourceType};
+use klamm_client::operations::quorum::majority;
 use serde_json::{Value, json};
 
 use crate::connection::AdminSession;

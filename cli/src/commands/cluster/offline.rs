@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::{DescribedTopic, LogDir, LogDirReplica};
+use klamm_client::admin::{DescribedTopic, LogDir, LogDirReplica};
 use klamm_core::types::TopicPartition;
 use klamm_wire::Str;
 use serde_json::{Value, json};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
-use klamm_core::client::admin::{ApiError, ElectionType, Reassignment};
+use klamm_client::admin::{ApiError, ElectionType, Reassignment};
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 use serde_json::{Value, json};

@@ -6,8 +6,8 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::admin::{NewVoter, QuorumListener, QuorumReplica};
-use klamm_core::client::operations::quorum::{Liveness, current_replica, replacement, voter};
+use klamm_client::admin::{NewVoter, QuorumListener, QuorumReplica};
+use klamm_client::operations::quorum::{Liveness, current_replica, replacement, voter};
 use klamm_wire::ErrorCode;
 use serde_json::json;
 

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ClusterBroker, ConfigResource, ConfigResourceType, DescribedTopic, QuorumDescription,
 };
-use klamm_core::client::operations::quorum::current_replica;
+use klamm_client::operations::quorum::current_replica;
 use klamm_wire::Str;
 
 use super::state::{self, Topics};
@@ -135,7 +135,7 @@ fn defaults(
 
 #[cfg(test)]
 mod tests {
-    use klamm_core::client::admin::DescribedPartition;
+    use klamm_client::admin::DescribedPartition;
 
     use super::*;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::operations::quorum::current_replica;
-use klamm_core::client::operations::safety::{PartitionView, Reason, StopCheck};
+use klamm_client::operations::quorum::current_replica;
+use klamm_client::operations::safety::{PartitionView, Reason, StopCheck};
 use klamm_core::types::TopicPartition;
 use serde_json::{Value, json};
 

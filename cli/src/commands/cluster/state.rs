@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use klamm_core::client::admin::{ClusterBroker, DescribedPartition, DescribedTopic};
-use klamm_core::client::operations::quorum::Liveness;
+use klamm_client::admin::{ClusterBroker, DescribedPartition, DescribedTopic};
+use klamm_client::operations::quorum::Liveness;
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use klamm_core::client::admin::{ClusterDescription, QuorumDescription, QuorumReplica};
-use klamm_core::client::operations::quorum::replacement;
+use klamm_client::admin::{ClusterDescription, QuorumDescription, QuorumReplica};
+use klamm_client::operations::quorum::replacement;
 use klamm_wire::Str;
 use serde_json::{Value, json};
 
@@ -117,7 +117,7 @@ fn as_json(
     loads: &BTreeMap<i32, Load>,
     ills: &Ills,
 ) -> Value {
-    let broker = |broker: &klamm_core::client::admin::ClusterBroker| {
+    let broker = |broker: &klamm_client::admin::ClusterBroker| {
         let load = loads.get(&broker.id).copied().unwrap_or_default();
         json!({
             "id": broker.id,

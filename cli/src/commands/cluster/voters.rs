@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use klamm_core::client::operations::quorum::{Liveness, is_static, voter};
+use klamm_client::operations::quorum::{Liveness, is_static, voter};
 use klamm_wire::Uuid;
 use serde_json::json;
 

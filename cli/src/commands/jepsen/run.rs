@@ -10,11 +10,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
 use indicatif::ProgressBar;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::admin::NewTopic;
-use klamm_core::client::consumer::{Consumer, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
-use klamm_core::client::pipeline::{Pipeline, PipelineConfig};
-use klamm_core::client::producer::{Acks, Producer, ProducerConfig};
+use klamm_client::ClusterConfig;
+use klamm_client::admin::NewTopic;
+use klamm_client::consumer::{Consumer, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
+use klamm_client::pipeline::{Pipeline, PipelineConfig};
+use klamm_client::producer::{Acks, Producer, ProducerConfig};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Op, write_json};
 use klamm_jepsen::{Anomaly, account};

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use klamm_client::consumer::ConsumerRecord;
+use klamm_client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineOutcome};
+use klamm_client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::Rng;
-use klamm_core::client::consumer::ConsumerRecord;
-use klamm_core::client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineOutcome};
-use klamm_core::client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Function, Kind, Op, Record};
 use klamm_net::client::Client;

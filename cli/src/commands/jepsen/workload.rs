@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use klamm_client::consumer::{Consumer, ConsumerCommand, ConsumerOutcome, ConsumerRecord, StartAt};
+use klamm_client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::Rng;
-use klamm_core::client::consumer::{Consumer, ConsumerCommand, ConsumerOutcome, ConsumerRecord, StartAt};
-use klamm_core::client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Function, Kind, Op, Record};
 use klamm_net::client::Client;

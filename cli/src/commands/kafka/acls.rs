@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use clap::Args;
-use klamm_core::client::admin::ApiError;
+use klamm_client::admin::ApiError;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::{
     Acl, CLUSTER, Filter, Operation, PatternFilter, PatternType, Permission, ResourceType,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use klamm_core::client::admin::{BrokerApis, ClusterBroker};
+use klamm_client::admin::{BrokerApis, ClusterBroker};
 use klamm_wire::ApiKey;
 
 use super::KafkaServer;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::client::admin::{QuotaMatch, UserChange};
+use klamm_client::admin::{QuotaMatch, UserChange};
 use klamm_core::quota::Entity;
 use klamm_core::security::sasl::Scram;
 use klamm_wire::{F64, Str};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use clap::Args;
 use klamm_cli_base::formatting::draw_uuid;
-use klamm_core::client::admin::{ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType};
+use klamm_client::admin::{ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType};
 use klamm_wire::Str;
 
 use super::{KafkaServer, exactly_one};

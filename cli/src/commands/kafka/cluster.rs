@@ -77,9 +77,8 @@ impl KafkaCluster {
 fn list(admin: &mut AdminSession, include_fenced: bool, kind: &str) -> Outcome {
     let mut brokers = admin.describe_cluster()?.brokers;
     brokers.retain(|broker| include_fenced || !broker.is_fenced);
-    let rack = |broker: &klamm_core::client::admin::ClusterBroker| {
-        broker.rack.as_deref().unwrap_or("null").to_owned()
-    };
+    let rack =
+        |broker: &klamm_client::admin::ClusterBroker| broker.rack.as_deref().unwrap_or("null").to_owned();
     let hosts = brokers.iter().map(|broker| broker.host.len()).max().unwrap_or(100);
     let racks =
         brokers.iter().filter_map(|broker| broker.rack.as_ref()).map(|rack| rack.len()).max().unwrap_or(10);

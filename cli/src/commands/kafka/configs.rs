@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap::Args;
-use klamm_core::client::admin::{
-    ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource,
-};
+use klamm_client::admin::{ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource};
 use klamm_wire::Str;
 
 use super::client_configs::{self, quota_type};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::builder::ArgPredicate;
 use clap::{Arg, Args};
-use klamm_core::client::admin::{GroupDescription, GroupListing, GroupMember};
+use klamm_client::admin::{GroupDescription, GroupListing, GroupMember};
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use klamm_core::client::admin::{ApiError, DelegationToken, NewToken};
+use klamm_client::admin::{ApiError, DelegationToken, NewToken};
 use klamm_core::security::Principal;
 use klamm_core::security::delegation::{password_of, signature_of};
 use klamm_wire::Secret;

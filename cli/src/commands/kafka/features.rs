@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use klamm_core::client::admin::{FeatureDirection, FeatureUpdate};
+use klamm_client::admin::{FeatureDirection, FeatureUpdate};
 
 use super::KafkaNodes;
 use super::feature_versions::{

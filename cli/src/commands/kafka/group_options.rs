@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use klamm_core::client::admin::GroupListing;
+use klamm_client::admin::GroupListing;
 use klamm_wire::Str;
 
 use super::reset::Reset;

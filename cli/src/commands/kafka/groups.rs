@@ -1,7 +1,7 @@
 //! `kafka-groups`.
 
 use clap::Args;
-use klamm_core::client::admin::GroupListing;
+use klamm_client::admin::GroupListing;
 
 use super::consumer_groups::type_name;
 use super::{KafkaServer, exactly_one};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use klamm_core::client::admin::ElectionType;
+use klamm_client::admin::ElectionType;
 use klamm_core::types::TopicPartition;
 use klamm_wire::ErrorCode;
 

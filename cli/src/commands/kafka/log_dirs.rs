@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use klamm_core::client::admin::LogDir;
+use klamm_client::admin::LogDir;
 use serde_json::{Value, json};
 
 use super::{KafkaServer, exactly_one};

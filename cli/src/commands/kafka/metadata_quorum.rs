@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args, Subcommand};
-use klamm_core::client::admin::{NewVoter, QuorumDescription, QuorumListener, QuorumReplica};
+use klamm_client::admin::{NewVoter, QuorumDescription, QuorumListener, QuorumReplica};
 use klamm_wire::Uuid;
 
 use super::{KafkaNodes, print_columns};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use klamm_core::client::admin::Reassignment;
+use klamm_client::admin::Reassignment;
 use klamm_core::types::TopicPartition;
 use klamm_wire::Str;
 use serde_json::{Value, json};

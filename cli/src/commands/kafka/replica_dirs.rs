@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use klamm_core::client::admin::LogDir;
+use klamm_client::admin::LogDir;
 use klamm_core::types::TopicPartition;
 use klamm_wire::ErrorCode;
 
@@ -140,7 +140,7 @@ fn is_same(one: &str, other: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use klamm_core::client::admin::LogDirReplica;
+    use klamm_client::admin::LogDirReplica;
 
     use super::*;
 

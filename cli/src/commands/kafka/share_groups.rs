@@ -1,7 +1,7 @@
 //! `kafka-share-groups`.
 
 use clap::Args;
-use klamm_core::client::admin::GroupDescription;
+use klamm_client::admin::GroupDescription;
 use klamm_wire::Str;
 
 use super::consumer_groups::{assignment, delete, width};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use klamm_core::client::admin::{GroupDescription, GroupListing};
+use klamm_client::admin::{GroupDescription, GroupListing};
 use klamm_wire::Str;
 
 use super::consumer_groups::{assignment, delete, width};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
-use klamm_core::client::admin::{
+use klamm_client::admin::{
     ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource, DescribedPartition, DescribedTopic,
     NewTopic, Reassignment,
 };

@@ -1,10 +1,8 @@
 //! `kafka-transactions`.
 
 use clap::{Args, Subcommand};
-use klamm_core::client::admin::{
-    HangingTransaction, ProducerState, TransactionDescription, TransactionFilter,
-};
-use klamm_core::client::producer::{Producer, ProducerCommand, ProducerConfig, ProducerOutcome};
+use klamm_client::admin::{HangingTransaction, ProducerState, TransactionDescription, TransactionFilter};
+use klamm_client::producer::{Producer, ProducerCommand, ProducerConfig, ProducerOutcome};
 use klamm_core::types::{BrokerId, TopicPartition};
 use klamm_wire::Str;
 

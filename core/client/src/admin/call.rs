@@ -13,6 +13,7 @@ use super::transactions::{
 };
 use super::users::UserChange;
 use crate::consumer::CommittedOffset;
+pub use klamm_common::operations::description::{QuorumDescription, QuorumListener, QuorumReplica};
 use klamm_common::quota::Entity;
 use klamm_common::security::Principal;
 use klamm_common::security::acl::{Acl, Filter};
@@ -395,49 +396,6 @@ pub struct Reassignment {
     pub adding: Vec<BrokerId>,
     /// Of them, those that are to go.
     pub removing: Vec<BrokerId>,
-}
-
-/// A replica of the metadata log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct QuorumReplica {
-    /// Its node.
-    pub id: BrokerId,
-    /// Zero if the broker is too old to tell, or has no name for it.
-    pub directory_id: Uuid,
-    /// -1 if unknown.
-    pub log_end_offset: Offset,
-    /// Wall clock of its last fetch, in milliseconds; -1 if unknown.
-    pub last_fetch_ms: i64,
-    /// Wall clock of when it last had everything, in milliseconds; -1 if unknown.
-    pub last_caught_up_ms: i64,
-}
-
-/// Where a controller is found.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct QuorumListener {
-    /// For example `CONTROLLER`.
-    pub name: Str,
-    /// As told to other nodes.
-    pub host: Str,
-    /// As told to other nodes.
-    pub port: u16,
-}
-
-/// The metadata quorum as its leader sees it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct QuorumDescription {
-    /// The active controller.
-    pub leader: BrokerId,
-    /// Of the quorum.
-    pub leader_epoch: LeaderEpoch,
-    /// Exclusive.
-    pub high_watermark: Offset,
-    /// Those who decide.
-    pub voters: Vec<QuorumReplica>,
-    /// Those who listen.
-    pub observers: Vec<QuorumReplica>,
-    /// Of voters; empty if the broker is too old to tell.
-    pub listeners: BTreeMap<BrokerId, Vec<QuorumListener>>,
 }
 
 /// A controller that is to become a voter.

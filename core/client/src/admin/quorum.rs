@@ -4,7 +4,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::describe_quorum_request::{PartitionData, TopicData};
-use klamm_wire::messages::describe_quorum_response::{self, ReplicaState};
 use klamm_wire::messages::update_features_request::FeatureUpdateKey;
 use klamm_wire::messages::{
     AddRaftVoterRequest, ApiVersionsRequest, ApiVersionsResponse, DescribeQuorumRequest,
@@ -16,7 +15,6 @@ use klamm_wire::{ErrorCode, Str, Uuid};
 use super::ask::{Absorbed, Ask};
 use super::call::{
     AdminReply, ApiError, FeatureDescription, FeatureUpdate, NewVoter, QuorumDescription, QuorumListener,
-    QuorumReplica,
 };
 use klamm_common::sorted::btree_map;
 use klamm_common::types::{BrokerId, METADATA_TOPIC};
@@ -31,46 +29,6 @@ pub(super) fn described(ask: &Ask, response: &DescribeQuorumResponse) -> Absorbe
     match QuorumDescription::from_response(response) {
         Ok(quorum) => Absorbed::done(AdminReply::Quorum(quorum)),
         Err(code) => refused_or_again(ask, code),
-    }
-}
-
-impl QuorumDescription {
-    /// The content of a DescribeQuorum response.
-    ///
-    /// # Errors
-    /// The error code of the response or of its partition; `NONE` if it has neither an error nor a partition.
-    pub fn from_response(response: &DescribeQuorumResponse) -> Result<Self, ErrorCode> {
-        let partition = response.topics.first().and_then(|topic| topic.partitions.first());
-        let partition = partition.ok_or(response.error_code)?;
-        let code =
-            if response.error_code == ErrorCode::NONE { partition.error_code } else { response.error_code };
-        if code != ErrorCode::NONE {
-            return Err(code);
-        }
-        let replica = |replica: &ReplicaState| QuorumReplica {
-            id: replica.replica_id,
-            directory_id: replica.replica_directory_id,
-            log_end_offset: replica.log_end_offset,
-            last_fetch_ms: replica.last_fetch_timestamp,
-            last_caught_up_ms: replica.last_caught_up_timestamp,
-        };
-        let listener = |listener: &describe_quorum_response::Listener| QuorumListener {
-            name: listener.name.clone(),
-            host: listener.host.clone(),
-            port: listener.port,
-        };
-        Ok(Self {
-            leader: partition.leader_id,
-            leader_epoch: partition.leader_epoch,
-            high_watermark: partition.high_watermark,
-            voters: partition.current_voters.iter().map(replica).collect(),
-            observers: partition.observers.iter().map(replica).collect(),
-            listeners: response
-                .nodes
-                .iter()
-                .map(|node| (node.node_id, node.listeners.iter().map(listener).collect()))
-                .collect(),
-        })
     }
 }
 

@@ -7,7 +7,7 @@
 //! The command line and a node's HTTP listener share them. They need neither a broker nor a connection.
 
 pub mod placement;
-pub mod quorum;
-pub mod safety;
 #[cfg(test)]
 mod tests;
+
+pub use klamm_common::operations::{quorum, safety};

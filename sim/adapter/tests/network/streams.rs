@@ -8,11 +8,11 @@ use klamm_adapter::host::Host;
 use klamm_adapter::line::Line;
 use klamm_adapter::simulator::{sleep, spawn, timeout};
 use klamm_adapter::{CLIENT_PORT, Outcome, Plan, Trouble, broker_name, run_with};
-use klamm_core::Rng;
-use klamm_core::client::ClusterConfig;
-use klamm_core::client::producer::{
+use klamm_client::ClusterConfig;
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_core::Rng;
 use klamm_net::Platform as _;
 use klamm_net::client::Client;
 use klamm_wire::ApiKey;

@@ -3,15 +3,15 @@
 
 use std::collections::VecDeque;
 
-use klamm_core::Rng;
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, GroupConfig, Isolation,
     OffsetReset, StartAt,
 };
-use klamm_core::client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
-use klamm_core::client::producer::{
+use klamm_client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineConfig, PipelineOutcome};
+use klamm_client::producer::{
     Acks, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId as Number,
 };
+use klamm_core::Rng;
 use klamm_core::flaw::Flaw;
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::Response;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use klamm_core::client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, OffsetReset, StartAt};
+use klamm_client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, OffsetReset, StartAt};
 use klamm_core::types::TopicPartition;
 
 use super::formatter::Formatter;

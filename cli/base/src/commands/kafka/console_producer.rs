@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use clap::Args;
-use klamm_core::client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
+use klamm_client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
 use klamm_core::config::parse_boolean;
 use klamm_wire::Str;
 use klamm_wire::batch::Codec;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::share::{Decision, ShareCommand, ShareConsumer, ShareOutcome};
+use klamm_client::share::{Decision, ShareCommand, ShareConsumer, ShareOutcome};
 use klamm_net::client::Client;
 
 use super::formatter::Formatter;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, GroupConfig, OffsetReset,
 };
 use klamm_wire::Str;

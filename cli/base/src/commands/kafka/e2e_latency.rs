@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use clap::Args;
-use klamm_core::client::admin::NewTopic;
-use klamm_core::client::consumer::{
+use klamm_client::admin::NewTopic;
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, StartAt,
 };
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Acks, Header, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
 use klamm_core::types::TopicPartition;

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use clap::{ArgGroup, Args};
-use klamm_core::Rng;
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_core::Rng;
 use klamm_net::client::Client;
 use klamm_wire::Str;
 

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use klamm_core::client::consumer::ConsumerRecord;
-use klamm_core::client::share::{ShareCommand, ShareConsumer, ShareOutcome};
+use klamm_client::consumer::ConsumerRecord;
+use klamm_client::share::{ShareCommand, ShareConsumer, ShareOutcome};
 use klamm_net::client::Client;
 
 use super::consumer_perf::kafka_time;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, ConsumerRecord, GroupConfig,
 };
 use klamm_core::types::TopicPartition;

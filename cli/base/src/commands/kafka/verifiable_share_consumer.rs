@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use klamm_core::client::admin::{ConfigChange, ConfigResource, ConfigResourceType};
-use klamm_core::client::share::{ShareCommand, ShareConsumer, ShareOutcome, SharedRecord};
+use klamm_client::admin::{ConfigChange, ConfigResource, ConfigResourceType};
+use klamm_client::share::{ShareCommand, ShareConsumer, ShareOutcome, SharedRecord};
 use klamm_core::types::TopicPartition;
 use klamm_net::client::Client;
 use klamm_wire::ErrorCode;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use klamm_core::client::consumer::{
+use klamm_client::consumer::{
     Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, OffsetReset, StartAt,
 };
 use klamm_core::types::TopicPartition;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use klamm_core::client::producer::{
+use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
 use klamm_net::client::Client;

@@ -5,9 +5,9 @@
 
 use alloc::vec::Vec;
 
-use klamm_common::types::{BrokerId, Offset};
+use crate::types::{BrokerId, Offset};
 
-use crate::admin::{QuorumDescription, QuorumReplica};
+use super::description::{QuorumDescription, QuorumReplica};
 
 /// The number of voters that form a majority of `voters`.
 pub const fn majority(voters: usize) -> usize {

@@ -7,7 +7,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
 
-use klamm_common::types::{BrokerId, Offset, TopicPartition};
+use crate::types::{BrokerId, Offset, TopicPartition};
 use klamm_wire::Str;
 
 use super::quorum::{Liveness, majority, voter};
