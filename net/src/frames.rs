@@ -1,9 +1,9 @@
 //! Cutting a stream of bytes into frames: four bytes of size, then so many bytes.
 //!
-//! Each frame ends up in a buffer of exactly its size, so that a record kept in memory pins no bytes of its
-//! neighbours. Small frames are read together with one call; of a large one, the part behind the first read
-//! goes straight into its own buffer. That buffer grows with the bytes that have arrived, not with the size
-//! that was claimed.
+//! Each frame ends up in a buffer of its own, so that a record kept in memory pins no bytes of its neighbours. Small frames
+//! are read together with one call. The rest of a large one goes straight into its buffer, together with the start of the
+//! next frame, so pipelined requests take one call each. That buffer grows with the bytes that have arrived, not with the
+//! size that was claimed.
 
 use std::fmt;
 use std::io;
@@ -15,6 +15,8 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 const SCRATCH: usize = 8 << 10;
 /// What a claimed size may allocate before any of its bytes have come.
 const FIRST: usize = 256 << 10;
+/// Bytes of the next frame that are read together with the end of a large one: its size and API key.
+const LOOKAHEAD: usize = 8;
 /// How much faster than the bytes themselves a buffer grows.
 const GROWTH: usize = 4;
 
@@ -139,7 +141,8 @@ impl FrameReader {
             let size = self.legal_size(*size)?;
             self.scratch.advance(4);
             let here = size.min(self.scratch.len());
-            let mut frame = Vec::with_capacity(if here == size { size } else { size.min(FIRST.max(here)) });
+            let capacity = if here == size { size } else { (size + LOOKAHEAD).min(FIRST.max(here)) };
+            let mut frame = Vec::with_capacity(capacity);
             frame.extend_from_slice(&self.scratch[..here]);
             self.scratch.advance(here);
             self.frame = Some((frame, size));
@@ -160,10 +163,15 @@ impl FrameReader {
                 let missing = *size - frame.len();
                 assert!(missing > 0, "a whole frame is taken before more is read");
                 if frame.len() == frame.capacity() {
-                    let wanted = frame.len().saturating_mul(GROWTH).min(*size);
+                    let wanted = frame.len().saturating_mul(GROWTH).min(*size + LOOKAHEAD);
                     frame.reserve_exact(wanted - frame.len());
                 }
-                stream.read_buf(&mut frame.limit(missing)).await
+                let read = stream.read_buf(&mut frame.limit(missing + LOOKAHEAD)).await?;
+                if let Some(next) = frame.get(*size..) {
+                    self.scratch.extend_from_slice(next);
+                    frame.truncate(*size);
+                }
+                Ok(read)
             }
             None => {
                 self.scratch.reserve(SCRATCH.saturating_sub(self.scratch.len()));
@@ -248,6 +256,21 @@ mod tests {
             let frames = read_all(&stream, 4_000_000, step).expect("legal sizes");
             assert_eq!((&frames[0][..], &frames[1][..]), (&content[..], &b"next"[..]));
         }
+    }
+
+    #[test]
+    fn pipelined_large_frames_take_one_read_each() {
+        let frames: Vec<Vec<u8>> = (0..20).map(|number| vec![number; 16_000]).collect();
+        let stream: Vec<u8> = frames.iter().flat_map(|content| frame(content)).collect();
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        let (mut reader, mut stream, mut taken, mut reads) =
+            (FrameReader::new(1 << 20), &stream[..], Vec::new(), 0);
+        while runtime.block_on(reader.fill(&mut stream)).expect("readable") > 0 {
+            reads += 1;
+            taken.extend(std::iter::from_fn(|| reader.take().expect("a legal size")));
+        }
+        assert_eq!(taken, frames);
+        assert_eq!(reads, frames.len() + 1);
     }
 
     /// Goal: sizes that cannot be are refused before anything is allocated. Source: Kafka's `NetworkReceive`.

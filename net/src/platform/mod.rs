@@ -91,9 +91,8 @@ pub trait Platform: Clone + Send + Sync + 'static {
         async { work() }
     }
 
-    /// Runs a node's logic, which computes for microseconds at a time and writes into the page cache: beside the
-    /// connections where those share one thread, so that nobody has to be woken for a request or its answer; else on
-    /// a thread of its own.
+    /// Runs a node's logic, which computes for microseconds at a time and writes into the page cache. The default is a
+    /// thread of its own.
     ///
     /// # Errors
     /// The system has no thread to spare.

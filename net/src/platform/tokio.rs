@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use klamm_core::time::{Now, Timestamp};
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::{Builder, Handle, RuntimeFlavor};
+use tokio::runtime::{Builder, Handle};
 
 use super::{Platform, StdFiles};
 
@@ -113,12 +113,11 @@ impl Platform for TokioPlatform {
         }
     }
 
+    /// Tokio runs a task next on the thread that woke it, so a request and its response need no other thread. Under load
+    /// the logic keeps one worker busy, and the other workers take the connections.
     fn spawn_logic(&self, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
-        if self.runtime.runtime_flavor() == RuntimeFlavor::CurrentThread {
-            self.spawn(task);
-            return Ok(());
-        }
-        self.spawn_thread("klamm-logic", task)
+        self.spawn(task);
+        Ok(())
     }
 
     async fn sleep_until(&self, at: Timestamp) {
