@@ -1,1 +1,1 @@
-"""Parts of net/bench/compare: cases, the brokers it starts, their clients and work, the limits of the machine, tables and pictures."""
+"""The parts of net/bench/compare: cases, brokers, clients, measurements, the machine's limits, tables and charts."""

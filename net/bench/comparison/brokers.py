@@ -1,5 +1,8 @@
-"""The two sides: a cluster of one or more `klamm serve` processes, or the same of Apache Kafka, and what their processes use."""
+"""The clusters of `klamm serve` or Apache Kafka processes, and the resources that they use."""
 
+import contextlib
+import dataclasses
+import glob
 import os
 import subprocess
 import time
@@ -8,10 +11,29 @@ from harness.broker import READY_SECONDS_MAX, Kafka, free_port, wait_ready
 from harness.cluster import Cluster, Node
 
 
-def java(jars, *arguments):
+#: What the test harness sets beyond Kafka listeners, directories and roles.
+HARNESS_SETTINGS = ("default.replication.factor", "min.insync.replicas", "offsets.topic.num.partitions", "klamm.http.listener")
+#: A single Kafka broker cannot create its offsets topic with the default replication factor.
+GROUP_SETTINGS = {"offsets.topic.replication.factor": 1, "group.initial.rebalance.delay.ms": 0}
+
+
+@dataclasses.dataclass(frozen=True)
+class Configuration:
+    """A kind of cluster. Everything else that distinguishes cases is a setting of their topics."""
+
+    brokers: int
+    #: With a TLS listener and `GROUP_SETTINGS`; otherwise all settings have their defaults.
+    extended: bool
+
+    def __str__(self):
+        return f"{self.brokers} broker{'s' * (self.brokers > 1)} with {'TLS and groups' if self.extended else 'default settings'}"
+
+
+def java(jars, *arguments, classes=None):
     """Returns the argv of a Java program of the Kafka distribution, with the collector that its start scripts choose."""
+    path = os.pathsep.join(filter(None, (classes, os.path.join(jars, "*"))))
     return ["java", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-            "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", os.path.join(jars, "*"), *arguments]
+            "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", path, *arguments]
 
 
 class KafkaNode(Node):
@@ -37,8 +59,26 @@ class KafkaNode(Node):
         self.ready_seconds = wait_ready(self.process, "127.0.0.1", self.port, READY_SECONDS_MAX["kafka"], self.log)
 
 
+class DefaultNode(Node):
+    """A node with one log directory and without `HARNESS_SETTINGS`."""
+
+    def configure(self, voters):
+        self.settings = {**self.settings, "log.dirs": self.data}
+        super().configure(voters)
+        lines = [line for line in contents(self.properties).splitlines(keepends=True) if line.partition("=")[0] not in HARNESS_SETTINGS]
+        with open(self.properties, "w", encoding="utf-8") as f:
+            f.writelines(lines)
+
+    def command(self):
+        return [self.binary, "serve", "--config", self.properties], {}
+
+
+class DefaultKafkaNode(KafkaNode, DefaultNode):
+    """The same for Kafka."""
+
+
 def secure(made, klamm):
-    """Gives the only node a listener that speaks TLS; returns how commands of klamm reach it. Whoever measures uses the other one."""
+    """Adds a TLS listener to the only node; returns the options with which klamm commands connect to it."""
     node, files, address = made.nodes[0], os.path.join(made.directory, "certificates"), f"localhost:{free_port()}"
     subprocess.run([klamm, "storage", "certificates", "--directory", files, "--client", "load"], check=True, capture_output=True)
     plain = f"PLAINTEXT://{node.bootstrap}"
@@ -50,20 +90,41 @@ def secure(made, klamm):
     return ["--bootstrap-server", address, "--command-config", f"{files}/load.properties"]
 
 
-def cluster(kind, work, programs, case):
-    """A cluster for a case, configured and not started. `reached_by` has the options with which commands of klamm find it."""
-    settings = {"default.replication.factor": case.brokers, "offsets.topic.replication.factor": case.brokers, "min.insync.replicas": min(2, case.brokers)}
-    if kind == "klamm":
-        made = Cluster(work, programs["klamm"], case.brokers, {**settings, "klamm.flush.policy": case.flush})
-    else:
-        # Nothing is compacted here; with its default, each process would have 112 MB more.
-        settings["log.cleaner.dedupe.buffer.size"] = 16777216
-        if case.kafka_flushes:
-            settings["log.flush.interval.messages"] = 1
-        made = Cluster(work, programs["java"], case.brokers, settings, KafkaNode)
-    made.reached_by = secure(made, programs["klamm"]) if case.tls else ["--bootstrap-server", made.bootstrap]
+def cluster(side, work, program, configuration, klamm):
+    """A cluster that is configured but not started. `tls_options` has the options with which klamm commands reach its TLS listener."""
+    settings = GROUP_SETTINGS if configuration.extended else {}
+    made = Cluster(work, program, configuration.brokers, settings, DefaultKafkaNode if side == "kafka" else DefaultNode)
+    made.kind = made.nodes[0].kind
+    made.tls_options = secure(made, klamm) if configuration.extended else None
     made.configure()
     return made
+
+
+def topic_settings(kind, case):
+    """The settings of a case's topics, as NAME=VALUE."""
+    if case.defaults:
+        return []
+    settings = [f"min.insync.replicas={min(2, case.brokers)}"]
+    if kind == "klamm":
+        return [*settings, f"klamm.flush.policy={case.flush}"]
+    return [*settings, "flush.messages=1"] if case.kafka_flushes else settings
+
+
+def release(nodes, topic):
+    """Frees the space of a deleted topic now. Kafka would do that a minute later, in the middle of another measurement."""
+    deadline = time.monotonic() + 10
+    for node in nodes:
+        partitions = os.path.join(glob.escape(node.data), f"{topic}-*")
+        while not all(path.endswith("-delete") for path in glob.glob(partitions)) and time.monotonic() < deadline:
+            time.sleep(0.05)
+        for path in glob.glob(os.path.join(f"{partitions}-delete", "*.log")):
+            with contextlib.suppress(FileNotFoundError):
+                os.truncate(path, 0)
+
+
+def cpu_seconds(pid):
+    """The CPU time of a process, from the clock of clock_getcpuclockid(3): /proc/PID/stat only counts in steps of 10 ms."""
+    return time.clock_gettime((~pid << 3) | 2)
 
 
 def usage(nodes):
@@ -71,8 +132,7 @@ def usage(nodes):
     total = {"cpu": 0.0, "resident": 0, "read_bytes": 0, "write_bytes": 0}
     for node in nodes:
         statm, io = (contents(f"/proc/{node.pid}/{file}") for file in ("statm", "io"))
-        # The clock that clock_getcpuclockid(3) names: /proc/PID/stat counts in steps of 10 ms, and some work is done in 50.
-        total["cpu"] += time.clock_gettime((~node.pid << 3) | 2)
+        total["cpu"] += cpu_seconds(node.pid)
         total["resident"] += int(statm.split()[1]) * os.sysconf("SC_PAGE_SIZE")
         for name, value in (line.split(": ") for line in io.splitlines()):
             if name in total:

@@ -1,5 +1,6 @@
 """What the machine can do at best, without any broker: the kernel's part of the work, done by nobody but the kernel, and checksums."""
 
+import contextlib
 import json
 import multiprocessing
 import os
@@ -15,7 +16,8 @@ MIB = 1 << 20
 SIZE = 256 * MIB
 #: Each speed is the best of so many attempts: a limit is what nothing else has disturbed.
 ATTEMPTS = 3
-APPENDS = 100
+APPENDS, ROUND_TRIPS = 100, 2000
+BATCH, RECORD = 16384, 1024
 
 #: Name and unit.
 LIMITS = {
@@ -25,7 +27,10 @@ LIMITS = {
     "crc": ("CRC32C of batches of 1 MiB, one core", "MB/s"),
     "write": ("writing a new file, into the page cache", "MB/s"),
     "write_sync": ("writing a new file, and syncing it", "MB/s"),
+    "read": ("reading a file from the disk", "MB/s"),
     "fsync": ("`fsync` after 16 KiB were appended, median", "ms"),
+    "sync_ahead": ("`fdatasync` of 16 KiB in a file whose blocks were written in advance, median", "ms"),
+    "round_trip": ("loopback, round trip of 1 KiB, median", "ms"),
 }
 
 
@@ -39,7 +44,10 @@ def limits(directory, klamm):
         found["write"], found["write_sync"] = map(max, zip(*attempts))
         found["send"] = best(lambda: loopback(send))
         found["sendfile"] = best(lambda: loopback(lambda connection: sendfile(connection, file.fileno())))
+        found["read"] = best(lambda: read(file.fileno()))
         found["fsync"] = statistics.median(append(file.fileno()) for _ in range(APPENDS)) * 1000
+    found["sync_ahead"] = min(sync_ahead(directory) for _ in range(ATTEMPTS)) * 1000
+    found["round_trip"] = round_trip() * 1000
     return {name: found[name] for name in LIMITS}
 
 
@@ -76,28 +84,79 @@ def write(file):
 
 def append(file):
     """Seconds of a sync after a batch was appended."""
-    os.pwrite(file, bytes(16384), os.fstat(file).st_size)
+    os.pwrite(file, bytes(BATCH), os.fstat(file).st_size)
     started = time.perf_counter()
     os.fsync(file)
     return time.perf_counter() - started
 
 
-def loopback(transfer):
-    """Seconds until another process has read everything that `transfer` sends it."""
+def read(file):
+    """Seconds to read the synced file after it was evicted from the page cache."""
+    os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
+    buffer, started = bytearray(MIB), time.perf_counter()
+    for offset in range(0, SIZE, MIB):
+        os.preadv(file, [buffer], offset)
+    return time.perf_counter() - started
+
+
+def sync_ahead(directory):
+    """Median seconds of a sync that changes neither the size of its file nor the allocation of its blocks."""
+    with tempfile.TemporaryFile(dir=directory, buffering=0) as file:
+        for _ in range(APPENDS):
+            file.write(bytes(BATCH))
+        os.fsync(file.fileno())
+        seconds = []
+        for offset in range(0, APPENDS * BATCH, BATCH):
+            os.pwrite(file.fileno(), b"x" * BATCH, offset)
+            started = time.perf_counter()
+            os.fdatasync(file.fileno())
+            seconds.append(time.perf_counter() - started)
+    return statistics.median(seconds)
+
+
+@contextlib.contextmanager
+def connected(serve):
+    """A loopback connection to another process, which runs `serve` with the listener."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        receiver = multiprocessing.Process(target=discard, args=(listener,), daemon=True)
-        receiver.start()
+        peer = multiprocessing.Process(target=serve, args=(listener,), daemon=True)
+        peer.start()
         try:
             with socket.create_connection(listener.getsockname(), 10) as connection:
                 connection.settimeout(None)
-                started = time.perf_counter()
-                transfer(connection)
-                connection.shutdown(socket.SHUT_WR)
-                connection.recv(1)  # it hangs up when it has everything
-                return time.perf_counter() - started
+                yield connection
         finally:
-            receiver.kill()
-            receiver.join()
+            peer.kill()
+            peer.join()
+
+
+def loopback(transfer):
+    """Seconds until another process has read everything that `transfer` sends it."""
+    with connected(discard) as connection:
+        started = time.perf_counter()
+        transfer(connection)
+        connection.shutdown(socket.SHUT_WR)
+        connection.recv(1)  # the peer closes the connection when it has everything
+        return time.perf_counter() - started
+
+
+def round_trip():
+    """Median seconds until another process has sent a record back."""
+    record, seconds = bytes(RECORD), []
+    with connected(echo) as connection:
+        for _ in range(ROUND_TRIPS):
+            started = time.perf_counter()
+            connection.sendall(record)
+            connection.recv(RECORD, socket.MSG_WAITALL)
+            seconds.append(time.perf_counter() - started)
+    return statistics.median(seconds)
+
+
+def echo(listener):
+    """Sends every record back."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent ends this process
+    connection, _ = listener.accept()
+    while record := connection.recv(RECORD, socket.MSG_WAITALL):
+        connection.sendall(record)
 
 
 def discard(listener):

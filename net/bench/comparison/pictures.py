@@ -16,7 +16,6 @@ from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 COLORS = {"klamm": "#1f5fa8", "kafka": "#e0922f", "machine": "#9aa3ad"}
 NAMES = {"klamm": "Klamm", "kafka": "Kafka", "machine": "this machine"}
 INK, GRID, BETTER, ROUND = "#24292f", "#d8dee4", "#e3f3e6", "#c2410c"
-COLUMNS = 3
 
 STYLE = {
     "svg.fonttype": "none", "svg.hashsalt": "klamm", "font.family": "sans-serif", "font.sans-serif": ["DejaVu Sans", "Verdana", "Arial"], "font.size": 9,
@@ -25,16 +24,15 @@ STYLE = {
 }
 
 
-def ratios(found):
-    """Panels of Klamm's figures divided by Kafka's: a row for each case, a bold mark for the medians, a dot for each round."""
-    cases, panels = found["cases"], found["panels"]
-    rows = -(-len(panels) // COLUMNS)
-    figure = Figure(figsize=(11, rows * (0.9 + 0.21 * len(cases)) + 0.6), facecolor="white", layout="constrained")
-    axes = figure.subplots(rows, COLUMNS, sharey=True, squeeze=False).flatten()
-    for place, panel in zip(axes, panels):
-        ratio_panel(place, panel)
-    axes[0].set_yticks(range(len(cases)), cases)
-    axes[0].set_ylim(len(cases) - 0.4, -0.6)
+def ratios(groups):
+    """Panels of Klamm's figures divided by Kafka's: a row for each case, a bar for the medians, a dot for each round."""
+    heights = [len(group["cases"]) + 0.2 for group in groups]
+    figure = Figure(figsize=(11, 0.5 + sum(0.55 + 0.21 * height for height in heights)), facecolor="white", layout="constrained")
+    for axes, group in zip(figure.subplots(len(groups), 2, sharey="row", squeeze=False, height_ratios=heights), groups):
+        for place, panel in zip(axes, group["panels"]):
+            ratio_panel(place, panel)
+        axes[0].set_yticks(range(len(group["cases"])), group["cases"])
+        axes[0].set_ylim(len(group["cases"]) - 0.4, -0.6)
     figure.suptitle("Klamm's figure divided by Kafka's. Green: Klamm is better. Bar: medians. Dots: single rounds.", fontsize=10)
     return figure
 

@@ -1,9 +1,12 @@
-"""Figures as tables in Markdown."""
+"""The figures of a case and of the machine, as tables in Markdown."""
 
 import dataclasses
 import statistics
 
+from comparison.limits import limit
 from comparison.machine import LIMITS
+
+SIDES = ("klamm", "kafka", "baseline")
 
 #: Name and unit.
 FIGURES = {
@@ -11,6 +14,10 @@ FIGURES = {
     "produce": ("produced", "MB/s"),
     "produce_cpu": ("broker CPU, produce", "s/GB"),
     "produce_cpu_records": ("the same", "s per million records"),
+    "produce_cpu_batch": ("the same", "µs per 16 KiB"),
+    "client_cores": ("CPU use of the producer", "cores"),
+    "client_thread_cores": ("of its busiest thread", "cores"),
+    "client_limit": ("the producer's limit at that cost", "MB/s"),
     "consume": ("consumed from memory", "MB/s"),
     "consume_cpu": ("broker CPU, consume from memory", "s/GB"),
     "consume_cpu_records": ("the same", "s per million records"),
@@ -27,6 +34,10 @@ FIGURES = {
     "follow_produce": ("produced while others follow", "MB/s"),
     "follow": ("consumed by all who follow", "MB/s"),
     "follow_cpu": ("broker CPU, produce and all who follow", "s/GB"),
+    "follow_cpu_batch": ("the same", "µs per 16 KiB"),
+    "end_to_end_p50": ("latency from producer to consumer, p50", "ms"),
+    "end_to_end_p99": ("latency from producer to consumer, p99", "ms"),
+    "end_to_end_p99.9": ("latency from producer to consumer, p99.9", "ms"),
     "p50": ("latency at a fixed rate, p50", "ms"),
     "p99": ("latency at a fixed rate, p99", "ms"),
     "p99.9": ("latency at a fixed rate, p99.9", "ms"),
@@ -37,44 +48,52 @@ FIGURES = {
     "written": ("written to disk", "MB"),
 }
 
-#: The tables of all cases: what stands in the corner, and the figures with their heads.
-SUMMARIES = {
-    "writing": {"produce": "produced, MB/s", "produce_cpu": "broker CPU for it, s/GB", "p99": "p99 at a fixed rate, ms",
-                "busy_p99": "p99 at half of Kafka's rate, ms", "resident": "resident, MB",
-                "start": "start to first acknowledgement, s"},
-    "reading": {"consume": "from memory, MB/s", "consume_cpu": "broker CPU for it, s/GB", "cold": "from the disk, MB/s", "cold_cpu": "broker CPU for it, s/GB"},
-}
-#: What a case with consumers that follow is about, in place of what it has in common with others. CPU is counted once for all of it.
-FOLLOWED = {"produce": "follow_produce", "produce_cpu": "follow_cpu", "consume": "follow", "consume_cpu": None}
-
 
 @dataclasses.dataclass(frozen=True)
 class Comparison:
-    """A figure of both brokers: the medians, and the ratio of each round."""
+    """A figure of Klamm and of another side: the medians, and the ratio in each round."""
 
     klamm: float
-    kafka: float
+    other: float
     ratios: list
 
     @property
     def ratio(self):
-        """Klamm's median by Kafka's."""
-        return self.klamm / self.kafka
+        """Klamm's median divided by the other side's."""
+        return self.klamm / self.other
 
 
-def compare(rounds, key):
-    """Compares a figure of a case; None if a side has none."""
-    columns = [[figures[key] for figures in rounds[kind] if key in figures] for kind in ("klamm", "kafka")]
-    if not all(columns) or min(columns[1]) <= 0:
+def derive(limits, rounds):
+    """Adds the figures that follow from others, unless they are there already."""
+    for figures in (figures for side in SIDES for figures in rounds.get(side, ())):
+        for name in ("produce_cpu", "follow_cpu"):
+            if name in figures:
+                figures.setdefault(f"{name}_batch", figures[name] * 16384 / 1000)
+        for name in ("newest", "cached"):
+            if figures.get(f"fetch_{name}") and "sendfile" in limits:
+                figures.setdefault(f"sendfile_{name}", limits["sendfile"] / figures[f"fetch_{name}"])
+
+
+def column(rounds, side, key):
+    """A side's values of a figure, one for each round that has it."""
+    return [figures[key] for figures in rounds.get(side, ()) if key in figures]
+
+
+def compare(rounds, key, other="kafka"):
+    """Compares a figure of Klamm with another side's; None if one of them has none."""
+    ours, theirs = column(rounds, "klamm", key), column(rounds, other, key)
+    if not ours or not theirs or min(theirs) <= 0:
         return None
-    return Comparison(*map(statistics.median, columns), [ours / theirs for ours, theirs in zip(*columns)])
+    return Comparison(statistics.median(ours), statistics.median(theirs), [a / b for a, b in zip(ours, theirs)])
 
 
-def summarized(rounds, key):
-    """As `compare`, with the figures that a case is about."""
-    if any("follow" in figures for figures in rounds["klamm"]):
-        key = FOLLOWED.get(key, key)
-    return compare(rounds, key)
+def against_limit(limits, load, rounds, key):
+    """Klamm's figure as a share of the machine's limit, with the resource that sets the limit; empty if there is none."""
+    bound, values = limit(limits, load, key), column(rounds, "klamm", key)
+    if not bound or not values:
+        return ""
+    share = f"{short(100 * bound.share(statistics.median(values)))}%"
+    return f"{share}{':' if bound.unit == 'ms' else ' of'} {number(bound.value)} {bound.unit} ({bound.cause})"
 
 
 def number(value):
@@ -96,36 +115,19 @@ def machine(limits):
             yield f"| {name} | {number(limits[key])} {unit} |"
 
 
-def case(load, rounds):
-    """The figures of a case."""
-    kinds = [kind for kind in ("klamm", "kafka") if rounds[kind]]
-    yield f"\n**{load.name}** (`{load.flush}`, {load.producers} producers, batches of {load.batch // 1024} KiB)\n"
-    yield "| | " + " | ".join(kinds) + (" | klamm / kafka | rounds |" if len(kinds) == 2 else " |")
-    yield "|---" * (len(kinds) + 1 + 2 * (len(kinds) == 2)) + "|"
+def case(limits, load, rounds):
+    """All figures of a case."""
+    sides = [side for side in SIDES if rounds.get(side)]
+    others = [side for side in sides if side != "klamm"]
+    yield f"\n**{load.name}** (`{load.flush}`, {load.producers} producer{'s' * (load.producers > 1)}, batches of {load.batch // 1024} KiB)\n"
+    heads = ["", *sides, *(head for side in others for head in (f"klamm / {side}", "rounds")), "klamm, of the machine's limit"]
+    yield "| " + " | ".join(heads) + " |"
+    yield "|---" * len(heads) + "|"
     for key, (name, unit) in FIGURES.items():
-        columns = [[figures[key] for figures in rounds[kind] if key in figures] for kind in kinds]
-        if not kinds or not all(columns):
+        columns = [column(rounds, side, key) for side in sides]
+        if not any(columns):
             continue
-        row = f"| {name} | " + " | ".join(f"{number(statistics.median(column))} {unit}" for column in columns) + " |"
-        if found := compare(rounds, key):
-            row += f" **{number(found.ratio)}** | {number(min(found.ratios))} to {number(max(found.ratios))} |"
-        elif len(kinds) == 2:
-            row += " | |"
-        yield row
-
-
-def summary(corner, results):
-    """One of `SUMMARIES`: a row for each case, in which both brokers were measured."""
-    figures = SUMMARIES[corner]
-    yield f"| {corner} | " + " | ".join(figures.values()) + " |"
-    yield "|---" * (len(figures) + 1) + "|"
-    for name, rounds in results.items():
-        yield f"| {name} | " + " | ".join(cell(summarized(rounds, key)) for key in figures) + " |"
-
-
-def cell(found):
-    """The ratio, from which to which it was in single rounds, and both medians."""
-    if found is None:
-        return "-"
-    spread = f", {short(min(found.ratios))} to {short(max(found.ratios))}<br>" if len(found.ratios) > 1 else " "
-    return f"**{short(found.ratio)}**{spread}({number(found.klamm)}, {number(found.kafka)})"
+        cells = [name, *(f"{number(statistics.median(values))} {unit}" if values else "" for values in columns)]
+        for found in (compare(rounds, key, side) for side in others):
+            cells += [f"**{number(found.ratio)}**", f"{number(min(found.ratios))} to {number(max(found.ratios))}"] if found else ["", ""]
+        yield "| " + " | ".join([*cells, against_limit(limits, load, rounds, key)]) + " |"

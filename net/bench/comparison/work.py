@@ -1,4 +1,4 @@
-"""The work that a cluster is given in one round of a case, and the figures that come of it."""
+"""The measurements of a case on one cluster."""
 
 import contextlib
 import itertools
@@ -8,11 +8,16 @@ import sys
 import threading
 import time
 
-from comparison.brokers import forget, usage
+from comparison.brokers import forget, release, topic_settings, usage
 from comparison.clients import CLIENTS, Klamm
 from comparison.fetching import Reader
+from comparison.threads import ClientLoad
 from harness.broker import BrokerError
 
+#: The longest paced run, in seconds, and the most bytes that one consume measurement reads.
+PACED_SECONDS, CONSUMED_BYTES_MAX = 2, 800_000_000
+#: Makes the names of topics unique.
+TOPIC_NUMBERS = itertools.count(1)
 #: How often a client that does little says something: the interval of a group member's heartbeats.
 MURMUR_SECONDS = 3.0
 #: Pieces of 1 MiB at the end of a log that consumers read who keep up, and how often they are read to be measured.
@@ -76,105 +81,138 @@ class Crowd:
             raise BrokerError(self.problem)
 
 
-class Round:
-    """A running cluster, the work for it, and its figures so far."""
+class Workload:
+    """A case on one running cluster. Each measurement is a method that returns its figures; all rounds append to the same topic."""
 
-    def __init__(self, programs, cluster, case, rates):
+    def __init__(self, programs, cluster, case):
         self.cluster, self.case = cluster, case
-        self.rate, self.busy_rate = rates
         self.klamm = Klamm(programs["klamm"], cluster, case)
-        self.client = CLIENTS[case.client](programs[case.client], cluster, case)
-        self.records = case.megabytes * 1_000_000 // case.size
-        self.figures = {}
+        self.producer = CLIENTS[case.client](programs[case.client], cluster, case)
+        # A single Kafka broker with default settings cannot host the group that ConsumerPerformance needs.
+        self.consumer = self.klamm if case.defaults else self.producer
+        self.topics, self.topic = [], None
+        #: The records in the topic, the megabytes that the last produce measurement wrote to disk, and the offsets of `fetch`.
+        self.stored, self.written, self.places = 0, 0.0, None
 
-    def create(self, topic):
-        """Creates a topic as the case wants it."""
-        finish(self.klamm.run("topic", "create", topic, "--partitions", str(self.case.partitions), "--replication-factor", str(self.case.brokers)))
+    def create_topic(self):
+        """Creates a topic for the case; returns its name."""
+        topic = f"load{next(TOPIC_NUMBERS)}"
+        words = ["topic", "create", topic, "--if-not-exists", "--partitions", str(self.case.partitions), "--replication-factor", str(self.case.brokers)]
+        words += [word for setting in topic_settings(self.cluster.kind, self.case) for word in ("--config", setting)]
+        deadline = time.monotonic() + 10
+        while True:
+            try:
+                finish(self.klamm.run(*words))
+                break
+            except BrokerError:  # a new cluster may not have registered all brokers yet
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.5)
+        self.topics.append(topic)
+        return topic
 
-    def measure(self, name, move):
-        """Has a client move the records; its speed and the brokers' CPU time become figures. Returns what they used meanwhile."""
+    def delete_topics(self):
+        """Deletes the topics of the case."""
+        finish(self.klamm.run("topic", "delete", *self.topics, read=str))
+        if self.cluster.kind == "kafka":
+            for topic in self.topics:
+                release(self.cluster.nodes, topic)
+
+    def warm_up(self, records, reads):
+        """Creates the topic, produces records to it and optionally reads them, without measuring."""
+        self.topic = self.create_topic()
+        finish(self.producer.produce(self.topic, records))
+        self.stored += records
+        if reads:
+            finish(self.consumer.consume(self.topic, records))
+
+    def prepare(self):
+        """Runs the code paths of this case once. With many partitions that takes more records, so that most partitions get some."""
+        self.warm_up(self.case.records // (1 if self.case.partitions >= 1000 else 3), reads="consume" in self.case.measures)
+        if "end_to_end" in self.case.measures:
+            finish(self.producer.end_to_end(self.topic, 2 * self.case.records))
+
+    def measure(self, name, rate):
+        """Takes one measurement. `rate` is the records per second of those that are paced."""
+        return getattr(self, name)(rate) if name in ("paced", "busy") else getattr(self, name)()
+
+    def transfer(self, name, start, records):
+        """Runs a client. Returns its speed and the brokers' CPU time as figures, the brokers' usage meanwhile, and the client's load."""
         before = usage(self.cluster.nodes)
-        report = finish(move("load", self.records))
+        with start(self.topic, records) as command, ClientLoad(command.process.pid) as load:
+            report = command.answer()
         used = {key: value - before[key] for key, value in usage(self.cluster.nodes).items()}
-        self.figures[name] = report.bytes_per_second / 1e6
-        self.figures[f"{name}_cpu"] = used["cpu"] / (report.bytes / 1e9)
-        self.figures[f"{name}_cpu_records"] = used["cpu"] / (self.records / 1e6)
-        return used
+        figures = {name: report.bytes_per_second / 1e6, f"{name}_cpu": used["cpu"] / (report.bytes / 1e9), f"{name}_cpu_records": used["cpu"] / (records / 1e6)}
+        return figures, used, load
 
-    def all(self):
-        """What every case measures, in this order, and what only some do."""
-        self.create("load")
-        with Crowd(self.cluster, self.case.connections) as crowd:
-            finish(self.client.produce("load", self.records))  # not counted, so that Kafka's machine code is compiled
-            self.figures["written"] = self.measure("produce", self.client.produce)["write_bytes"] / 1e6
-            finish(self.client.consume("load", self.records))
-            self.measure("consume", self.client.consume)
-            self.figures.update(finish(self.client.pace("load", self.rate)).latencies)
-            self.pace_busy()
-            if self.is_simple():
-                self.fetch()
-            self.figures["resident"] = usage(self.cluster.nodes)["resident"] / 1e6
-            if self.case.followers:
-                self.follow()
-            self.consume_cold()
-            crowd.check()
-        return self.figures
+    def produce(self):
+        """Produces as fast as records are acknowledged."""
+        figures, used, load = self.transfer("produce", self.producer.produce, self.case.records)
+        self.stored += self.case.records
+        self.written = used["write_bytes"] / 1e6
+        return {**figures, "written": self.written, **load.figures(figures["produce"])}
 
-    def pace_busy(self):
-        """Measures latencies at half of the highest rate: this broker's own, unless that of another one is given."""
-        self.figures["busy_rate"] = self.busy_rate or int(self.figures["produce"] * 1e6 / self.case.size / 2)
-        latencies = finish(self.client.pace("load", self.figures["busy_rate"])).latencies
-        self.figures.update({f"busy_{name}": latency for name, latency in latencies.items()})
+    def consume(self):
+        """Reads the records of all rounds from the page cache."""
+        return self.transfer("consume", self.consumer.consume, min(self.stored, CONSUMED_BYTES_MAX // self.case.size))[0]
 
-    def is_simple(self):
-        """Whether one connection can read everything, as it stands there."""
-        return self.case.brokers == self.case.partitions == 1 and not self.case.tls
+    def paced(self, rate):
+        """The latencies of acknowledgements at a fixed rate."""
+        return finish(self.producer.pace(self.topic, min(rate * PACED_SECONDS, self.case.records), rate)).latencies
+
+    def busy(self, rate):
+        """The same at a high rate."""
+        return {"busy_rate": rate, **{f"busy_{name}": latency for name, latency in self.paced(rate).items()}}
+
+    def end_to_end(self):
+        """The latencies from the producer to a waiting consumer."""
+        return {f"end_to_end_{name}": latency for name, latency in finish(self.producer.end_to_end(self.topic, self.case.records)).items()}
+
+    def footprint(self):
+        """Resident memory, and the time that the cluster's only start took."""
+        return {"resident": usage(self.cluster.nodes)["resident"] / 1e6, "start": self.cluster.start_seconds}
 
     def fetch(self):
-        """Reads records with a client that does nothing with them: the newest ones again and again, and all, which are in the page cache."""
-        with Reader(self.cluster.nodes[0].port, "load") as reader:
-            places = reader.places()
-            for name, wanted in (("newest", places[-NEWEST - 1:-1] * TIMES), ("cached", places)):
+        """Reads with a client that discards the records: the newest ones repeatedly, and the whole log from the page cache."""
+        figures = {}
+        with Reader(self.cluster.nodes[0].port, self.topic) as reader:
+            places = self.places = self.places or reader.places()
+            for name, wanted in (("newest", (places[-NEWEST - 1:-1] or places) * TIMES), ("cached", places)):
                 before = usage(self.cluster.nodes)["cpu"]
-                megabytes, self.figures[f"fetch_{name}"] = reader.read(wanted)
-                self.figures[f"fetch_{name}_cpu"] = (usage(self.cluster.nodes)["cpu"] - before) / (megabytes / 1e3)
+                megabytes, figures[f"fetch_{name}"] = reader.read(wanted)
+                figures[f"fetch_{name}_cpu"] = (usage(self.cluster.nodes)["cpu"] - before) / (megabytes / 1e3)
+        return figures
 
-    def consume_cold(self):
-        """Reads the same records from the disk. As many were written behind them, so that no broker has them in its own memory."""
+    def cold(self):
+        """Reads the oldest records from the disk. There is no speed among the figures if too little came from there."""
         forget(self.cluster.nodes)
-        read = self.measure("cold", self.client.consume)["read_bytes"] / 1e6
-        self.figures["cold_read"] = read
-        # What writing as many has put on one broker's disk; without compression no more than the records.
-        expected = min(self.figures["written"] / self.case.brokers, self.case.megabytes)
+        figures, used, _ = self.transfer("cold", self.consumer.consume, self.case.records)
+        read = used["read_bytes"] / 1e6
+        # Compressed records take less space than their size.
+        expected = min(self.written / self.case.brokers, self.case.megabytes)
         if read < 0.8 * expected:
-            del self.figures["cold"], self.figures["cold_cpu"]
             print(f"only {read:.0f} MB of {expected:.0f} came from the disk: too few records, or {self.cluster.directory} is not on one", file=sys.stderr)
+            figures = {}
+        return {**figures, "cold_read": read}
 
     def follow(self):
-        """Several consumers read everything while it is written. None is in a group: brokers hear of groups every few seconds only."""
-        self.create("followed")
+        """Several consumers read a new topic while it is produced. They are in no group."""
+        topic, records = self.create_topic(), self.case.records
         before = usage(self.cluster.nodes)["cpu"]
         with contextlib.ExitStack() as stack:
-            readers = [stack.enter_context(self.klamm.consume("followed", self.records)) for _ in range(self.case.followers)]
-            written = finish(self.klamm.produce("followed", self.records))
+            readers = [stack.enter_context(self.klamm.consume(topic, records)) for _ in range(self.case.followers)]
+            with self.klamm.produce(topic, records) as command, ClientLoad(command.process.pid) as load:
+                written = command.answer()
             read = [reader.answer() for reader in readers]
-        self.figures["follow_produce"] = written.bytes_per_second / 1e6
-        self.figures["follow"] = sum(report.bytes for report in read) / max(report.bytes / report.bytes_per_second for report in read) / 1e6
-        self.figures["follow_cpu"] = (usage(self.cluster.nodes)["cpu"] - before) / (written.bytes / 1e9)
+        return {
+            "follow_produce": written.bytes_per_second / 1e6,
+            "follow": sum(report.bytes for report in read) / max(report.bytes / report.bytes_per_second for report in read) / 1e6,
+            "follow_cpu": (usage(self.cluster.nodes)["cpu"] - before) / (written.bytes / 1e9),
+            **load.figures(written.bytes_per_second / 1e6),
+        }
 
 
 def finish(command):
     """Waits for a command; returns its answer."""
     with command:
         return command.answer()
-
-
-def measure(programs, cluster, case, rates):
-    """Starts a cluster, puts the load on it, and returns its figures. Programs are those of the clients, by their names.
-
-    Latencies are measured at two rates, in records per second; without the second one, at half of what the cluster takes."""
-    work, started = Round(programs, cluster, case, rates), time.monotonic()
-    cluster.start()
-    finish(work.klamm.produce("first", 1))
-    work.figures["start"] = time.monotonic() - started
-    return work.all()
