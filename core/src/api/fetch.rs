@@ -200,7 +200,7 @@ fn look(
         Some(partition) => {
             let mut cx = node.env.cx(now, fx);
             // A replica that is copied too fast is given nothing, and no error.
-            let room = match is_too_fast(&cx, &mut node.throttles, partition, &fetch.reader) {
+            let room = match is_too_fast(&cx, &node.throttles, partition, &fetch.reader) {
                 true => Room::None,
                 false => Room::Bytes { room, first: others == 0 },
             };
@@ -285,7 +285,7 @@ enum Room {
 /// Whether this is a throttled replica out of sync, and such replicas were sent more than may be.
 ///
 /// Kafka: `ReplicaManager.shouldLeaderThrottle`.
-fn is_too_fast(cx: &Cx<'_>, throttles: &mut Throttles, partition: &Partition, reader: &Reader) -> bool {
+fn is_too_fast(cx: &Cx<'_>, throttles: &Throttles, partition: &Partition, reader: &Reader) -> bool {
     let Reader::Follower { replica, .. } = *reader else { return false };
     let is_in_sync = partition.leader().is_none_or(|leader| leader.isr().contains(&replica));
     if is_in_sync || !is_throttled(cx.config, partition) {

@@ -41,11 +41,13 @@ impl Rate {
     }
 
     /// Whether more than `bytes_per_second` were counted, over the time since the oldest window that is remembered.
-    pub(crate) fn exceeds(&mut self, now: Timestamp, bytes_per_second: u64) -> bool {
-        self.forget_old(now);
-        let Some((oldest, _)) = self.windows.front() else { return false };
+    ///
+    /// It changes nothing, because it is also asked for fetches that are then rejected.
+    pub(crate) fn exceeds(&self, now: Timestamp, bytes_per_second: u64) -> bool {
+        let recent = || self.windows.iter().skip_while(|(start, _)| is_old(*start, now));
+        let Some((oldest, _)) = recent().next() else { return false };
         let elapsed = age(*oldest, now).max(WINDOW);
-        let bytes: u64 = self.windows.iter().map(|(_, count)| count).sum();
+        let bytes: u64 = recent().map(|(_, count)| count).sum();
         u128::from(bytes) * WINDOW.as_nanos() > u128::from(bytes_per_second) * elapsed.as_nanos()
     }
 
@@ -82,11 +84,14 @@ impl Rate {
     }
 
     fn forget_old(&mut self, now: Timestamp) {
-        let span = WINDOW * u32::try_from(WINDOWS).expect("few");
-        while self.windows.front().is_some_and(|(start, _)| age(*start, now) >= span) {
+        while self.windows.front().is_some_and(|(start, _)| is_old(*start, now)) {
             self.windows.pop_front();
         }
     }
+}
+
+fn is_old(start: Timestamp, now: Timestamp) -> bool {
+    age(start, now) >= WINDOW * u32::try_from(WINDOWS).expect("few")
 }
 
 fn age(start: Timestamp, now: Timestamp) -> Duration {
@@ -140,7 +145,8 @@ mod tests {
         assert!(rate.exceeds(at_ms(11_000), 124) && !rate.exceeds(at_ms(11_000), 125), "and now it is not");
         assert!(!rate.is_idle());
         assert!(!rate.exceeds(at_ms(14_000), 0), "nothing is remembered");
-        assert!(rate.is_idle());
+        assert!(!rate.is_idle(), "asking does not change the rate");
+        assert!(rate.has_passed(at_ms(14_000)));
     }
 
     /// Goal: all bytes of the last eleven seconds count, in however many pieces they come.
