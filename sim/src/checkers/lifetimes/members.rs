@@ -33,6 +33,8 @@ pub(super) struct Sessions {
     renewed: SortedMap<(Str, Str), (Timestamp, Protocol)>,
     /// The session cannot have begun later, unless the member has a request in flight.
     contacted: SortedMap<(Str, Str), Timestamp>,
+    /// When a member id first came in a `JoinGroup`, and its shortest session timeout. A repeated join does not renew the session.
+    first_joins: SortedMap<(Str, Str), (Timestamp, i32)>,
     /// Classic groups that may have members that are not in a record yet.
     joining: SortedSet<Str>,
 }
@@ -75,10 +77,12 @@ impl Sessions {
         } else if let Request::JoinGroup(join) = request {
             self.joining.insert(join.group_id.clone());
             // A member may join again with a shorter session.
-            let known = self.renewed.get_mut(&(join.group_id.clone(), join.member_id.clone()));
-            if let Some((_, Protocol::Classic(timeout_ms))) = known {
+            let key = (join.group_id.clone(), join.member_id.clone());
+            if let Some((_, Protocol::Classic(timeout_ms))) = self.renewed.get_mut(&key) {
                 *timeout_ms = join.session_timeout_ms.min(*timeout_ms);
             }
+            let (_, timeout_ms) = self.first_joins.entry(key).or_insert((now, join.session_timeout_ms));
+            *timeout_ms = join.session_timeout_ms.min(*timeout_ms);
         }
     }
 
@@ -86,8 +90,10 @@ impl Sessions {
     pub(super) fn answered(&mut self, arrived: Timestamp, request: &Request, response: &Response) {
         let (group, member, protocol) = match (request, response) {
             (Request::JoinGroup(join), Response::JoinGroup(it)) if it.error_code.is_none() => {
-                let session = (arrived, Protocol::Classic(join.session_timeout_ms));
-                self.renewed.entry((join.group_id.clone(), it.member_id.clone())).or_insert(session);
+                let key = (join.group_id.clone(), it.member_id.clone());
+                let (first, timeout_ms) =
+                    self.first_joins.get(&key).copied().unwrap_or((arrived, join.session_timeout_ms));
+                self.renewed.entry(key).or_insert((first, Protocol::Classic(timeout_ms)));
                 return;
             }
             (Request::SyncGroup(sync), Response::SyncGroup(it)) if it.error_code.is_none() => {
@@ -173,5 +179,33 @@ pub(super) fn sweep(cx: &Context<'_>, groups: &Groups, state: &NodeState, due: &
                 grace_ms,
             });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use klamm_wire::messages::{HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse};
+
+    use super::*;
+
+    /// As in Kafka, the coordinator only repeats its response if the first one was lost with its connection.
+    #[test]
+    fn a_repeated_join_does_not_renew_the_session() {
+        let (group_id, member_id) = (Str::from("g"), Str::from("m"));
+        let key = (group_id.clone(), member_id.clone());
+        let joined = JoinGroupResponse { member_id: member_id.clone(), ..Default::default() };
+        let beat = HeartbeatRequest {
+            group_id: group_id.clone(),
+            member_id: member_id.clone(),
+            ..Default::default()
+        };
+        let join = JoinGroupRequest { group_id, member_id, ..Default::default() }.into();
+        let mut sessions = Sessions::default();
+        sessions.contact(Timestamp(1), &join);
+        sessions.contact(Timestamp(2), &join);
+        sessions.answered(Timestamp(2), &join, &joined.into());
+        assert_eq!(sessions.renewed[&key].0, Timestamp(1));
+        sessions.answered(Timestamp(3), &beat.into(), &HeartbeatResponse::default().into());
+        assert_eq!(sessions.renewed[&key].0, Timestamp(3));
     }
 }
