@@ -4,6 +4,8 @@
 //! whatever the size of its words. The standard library promises neither for its own hashers, so this one is
 //! written out: two lanes of multiply-and-fold, 16 bytes a round. It is no defence against people who want
 //! collisions; nobody gains anything from one here.
+//!
+//! It sees every byte of a run, and an incremental build inlines only what it must: so this code avoids calls, even of iterators.
 
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -62,35 +64,47 @@ impl Hash128 {
         Digest(u128::from(high) << 64 | u128::from(low))
     }
 
+    #[inline(always)]
     fn mix(&mut self, first: u64, second: u64) {
         // Each lane sees both words, and keeps its own past through the rotation, so that a product of
         // zero forgets one word and not the run.
         let [a, b] = self.lanes;
-        self.lanes[0] = fold(a ^ first, MULTIPLIER[0] ^ second).wrapping_add(a.rotate_left(23));
-        self.lanes[1] =
-            fold(b ^ second, MULTIPLIER[1] ^ first.rotate_left(31)).wrapping_add(b.rotate_left(41));
+        self.lanes[0] = fold(a ^ first, MULTIPLIER[0] ^ second).wrapping_add(rotate(a, 23));
+        self.lanes[1] = fold(b ^ second, MULTIPLIER[1] ^ rotate(first, 31)).wrapping_add(rotate(b, 41));
     }
 }
 
+/// `rotate_left` without its two calls.
+#[inline(always)]
+fn rotate(word: u64, bits: u32) -> u64 {
+    word << bits | word >> (64 - bits)
+}
+
 /// The 128-bit product of two words, folded to 64 bits.
+#[inline(always)]
 fn fold(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
     let low = (product & u128::from(u64::MAX)) as u64;
     low ^ (product >> 64) as u64
 }
 
-/// Up to 8 bytes as a little-endian word, padded with zeros. Copying so few costs a call each time, so their halves are
+/// Fewer than 16 bytes as a little-endian number, padded with zeros. Copying so few costs a call each time, so their two ends are
 /// read as they lie; where they overlap they agree.
-fn word(bytes: &[u8]) -> u64 {
-    if let Some(whole) = bytes.first_chunk() {
-        return u64::from_le_bytes(*whole);
-    }
-    match (bytes.first_chunk(), bytes.last_chunk()) {
-        (Some(head), Some(tail)) => {
-            let shift = 8 * (bytes.len() - 4);
-            u64::from(u32::from_le_bytes(*head)) | u64::from(u32::from_le_bytes(*tail)) << shift
+#[inline(always)]
+fn tail(bytes: &[u8]) -> u128 {
+    let shift = |read: usize| 8 * (bytes.len() - read);
+    match (bytes, bytes) {
+        (&[a, b, c, d, e, f, g, h, ..], &[.., i, j, k, l, m, n, o, p]) => {
+            let (first, last) = ([a, b, c, d, e, f, g, h], [i, j, k, l, m, n, o, p]);
+            u128::from(u64::from_le_bytes(first)) | u128::from(u64::from_le_bytes(last)) << shift(8)
         }
-        _ => bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
+        (&[a, b, c, d, ..], &[.., e, f, g, h]) => {
+            u128::from(u32::from_le_bytes([a, b, c, d]))
+                | u128::from(u32::from_le_bytes([e, f, g, h])) << shift(4)
+        }
+        (&[a, b, ..], &[.., c]) => u128::from(a) | u128::from(b) << 8 | u128::from(c) << shift(1),
+        (&[a], _) => u128::from(a),
+        _ => 0,
     }
 }
 
@@ -99,16 +113,16 @@ impl Hasher for Hash128 {
         (self.digest().0 & u128::from(u64::MAX)) as u64
     }
 
-    fn write(&mut self, bytes: &[u8]) {
-        let mut chunks = bytes.chunks_exact(16);
-        for chunk in &mut chunks {
-            self.mix(word(&chunk[..8]), word(&chunk[8..]));
+    fn write(&mut self, mut bytes: &[u8]) {
+        while let [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, ref rest @ ..] = *bytes {
+            let words = u128::from_le_bytes([a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p]);
+            self.mix(words as u64, (words >> 64) as u64);
+            bytes = rest;
         }
-        let rest = chunks.remainder();
-        if !rest.is_empty() {
+        if let [_, ..] = bytes {
             // The length tells a short tail from one padded with zeros.
-            let (head, tail) = rest.split_at(rest.len().min(8));
-            self.mix(word(head), word(tail) ^ (rest.len() as u64) << 56);
+            let words = tail(bytes);
+            self.mix(words as u64, (words >> 64) as u64 ^ (bytes.len() as u64) << 56);
         }
     }
 
@@ -170,6 +184,16 @@ mod tests {
                 assert_ne!(base >> 64, other >> 64, "bit {bit} of byte {index}");
                 assert_ne!(base as u64, other as u64, "bit {bit} of byte {index}");
             }
+        }
+    }
+
+    #[test]
+    fn a_tail_is_its_bytes_padded_with_zeros() {
+        let bytes: Vec<u8> = (0xf0..0xff).collect();
+        for length in 0..=bytes.len() {
+            let mut padded = [0; 16];
+            padded[..length].copy_from_slice(&bytes[..length]);
+            assert_eq!(tail(&bytes[..length]), u128::from_le_bytes(padded), "{length} bytes");
         }
     }
 

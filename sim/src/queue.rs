@@ -30,6 +30,12 @@ impl PartialOrd for Key {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
+
+    /// What the heap asks at each level. Through `cmp` it takes five calls in an incremental build.
+    #[inline(always)]
+    fn le(&self, other: &Self) -> bool {
+        other.time.0 < self.time.0 || other.time.0 == self.time.0 && other.order <= self.order
+    }
 }
 
 /// Events ordered by (time, class, sequence).

@@ -142,6 +142,35 @@ impl MetadataImage {
         }
     }
 
+    /// Whether two images are equal except for their offsets.
+    pub fn has_same_content(&self, other: &Self) -> bool {
+        let Self {
+            offset: _,
+            cluster_id,
+            features,
+            brokers,
+            next_producer_id,
+            topics,
+            topic_ids,
+            configs,
+            kept,
+            acls,
+            quotas,
+            open,
+        } = self;
+        *next_producer_id == other.next_producer_id
+            && *open == other.open
+            && *topics == other.topics
+            && *kept == other.kept
+            && *brokers == other.brokers
+            && *configs == other.configs
+            && *features == other.features
+            && *topic_ids == other.topic_ids
+            && *acls == other.acls
+            && *quotas == other.quotas
+            && *cluster_id == other.cluster_id
+    }
+
     /// The image that a snapshot covering the log below `end` holds.
     pub fn from_snapshot<'a>(
         cluster_id: impl Into<ClusterId>,

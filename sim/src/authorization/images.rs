@@ -14,7 +14,7 @@ use crate::network::NodeId;
 
 /// The first image seen at each offset, and its node.
 ///
-/// The images are stored without their offset, so that those between two changes share their memory.
+/// Offsets between two changes share one image.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Images(SortedMap<Offset, (NodeId, Arc<MetadataImage>)>);
 
@@ -24,19 +24,19 @@ impl Images {
     /// # Errors
     /// The first difference, as a sentence.
     pub(crate) fn compare(&mut self, node: NodeId, image: &MetadataImage) -> Result<bool, String> {
-        let (offset, mut image) = (image.offset, image.clone());
-        image.offset = 0;
+        let offset = image.offset;
         let earlier = self.0.range(..=offset).next_back();
-        let same = earlier.map(|(_, (_, known))| known).filter(|known| ***known == image).cloned();
+        let same =
+            earlier.map(|(_, (_, known))| known).filter(|known| known.has_same_content(image)).cloned();
         match earlier.filter(|(at, _)| **at == offset) {
             None => {
-                self.0.insert(offset, (node, same.unwrap_or_else(|| Arc::new(image))));
+                self.0.insert(offset, (node, same.unwrap_or_else(|| Arc::new(image.clone()))));
                 Ok(true)
             }
             Some(_) if same.is_some() => Ok(false),
             Some((_, (first, known))) => Err(format!(
                 "its metadata at offset {offset} differs from what node {first} had at that offset: {}",
-                difference(&image, known)
+                difference(image, known)
             )),
         }
     }
@@ -51,9 +51,8 @@ impl Images {
         let wrong =
             |problem| format!("its snapshot of the metadata up to offset {} is wrong: {problem}", end - 1);
         let records = records_in(content).ok_or_else(|| wrong("it cannot be decoded".to_owned()))?;
-        let mut image = MetadataImage::from_snapshot(known.cluster_id.clone(), end, &records);
-        image.offset = 0;
-        if image == **known { Ok(()) } else { Err(wrong(difference(&image, known))) }
+        let image = MetadataImage::from_snapshot(known.cluster_id.clone(), end, &records);
+        if image.has_same_content(known) { Ok(()) } else { Err(wrong(difference(&image, known))) }
     }
 }
 
