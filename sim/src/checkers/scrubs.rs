@@ -23,8 +23,7 @@ pub(crate) fn observe(world: &mut World, node: NodeId, event: &Event) {
             return;
         }
         Event::CorruptSegment { partition, offset, .. } => {
-            // An injected bug may corrupt a log by itself.
-            if damage(world, node) > 0 || world.machines[node].config.flaw.is_some() {
+            if damage(world, node) > 0 {
                 return;
             }
             // A leader with a damaged log may hand corruption on.

@@ -95,11 +95,23 @@ impl Stage<'_> {
             partitions.remove(&partition);
         }
         let judged: Vec<PartitionId> = partitions.iter().copied().collect();
-        if world.ledger.has_lost_transactions(None, &judged) {
-            return Ok(());
+        let Err(violation) = self.read_and_judge(world, number, &judged) else { return Ok(()) };
+        // What nodes and clients have raised meanwhile stands.
+        if let Some(raised) = world.violation() {
+            return Err(raised.clone());
         }
+        let subject = world.ledger.transaction_subject(None, &judged);
+        world.ledger.unless_waived(violation, &subject).map_or(Ok(()), Err)
+    }
+
+    fn read_and_judge(
+        &mut self,
+        world: &mut World,
+        number: u64,
+        partitions: &[PartitionId],
+    ) -> Result<(), Violation> {
         let mut shown: SortedMap<RecordId, u32> = SortedMap::new();
-        for partition in partitions {
+        for partition in partitions.iter().copied() {
             let kind = ClientKind::Consumer { partition, is_committed: true, group: None };
             let client = Client {
                 name: format!("judge-{number}-{partition}"),
