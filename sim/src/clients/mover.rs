@@ -26,7 +26,7 @@ pub struct MoverConfig {
     pub throttle: Option<u64>,
     /// Milliseconds between operations, at most.
     pub pause_ms_max: u64,
-    /// Nothing is moved later.
+    /// Nothing is moved later, and the throttle is removed then.
     pub until: Time,
 }
 
@@ -69,6 +69,27 @@ impl Mover {
         }
     }
 
+    /// Requests one reassignment, and nothing else.
+    pub(crate) fn once(
+        seed: u64,
+        start: Time,
+        bootstrap: &[NodeId],
+        partition: PartitionId,
+        replicas: Vec<BrokerId>,
+    ) -> Self {
+        let config = MoverConfig {
+            partitions: Vec::new(),
+            brokers: Vec::new(),
+            throttle: None,
+            pause_ms_max: 100,
+            until: start,
+        };
+        Self {
+            current: Some(Operation::Move(partition, Some(replicas))),
+            ..Self::new(seed, start, bootstrap, config)
+        }
+    }
+
     fn pump(&mut self, now: Time, ledger: &Ledger, fx: &mut Vec<ClientEffect>) {
         self.cluster.keep_up(now, ledger, fx);
         if self.busy || self.next_at > now {
@@ -103,7 +124,7 @@ impl Mover {
 
     fn draw(&mut self, now: Time) -> Option<Operation> {
         if self.ending || now >= self.config.until {
-            return (self.throttled && self.ending).then_some(Operation::Unthrottle);
+            return self.throttled.then_some(Operation::Unthrottle);
         }
         if self.config.throttle.is_some() && !self.throttled {
             return Some(Operation::Throttle);

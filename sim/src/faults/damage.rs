@@ -47,8 +47,15 @@ fn stop_misdirecting(world: &mut World) {
     world.machines.iter_mut().for_each(|machine| machine.disk.faults.misdirected_write = 0);
 }
 
-fn wipe(world: &mut World, random: &mut Stream) -> Option<Blow> {
+/// A machine whose whole disk may be damaged: no controller, if the run spares the metadata.
+fn pick_whole_disk(world: &World, random: &mut Stream) -> Option<usize> {
     let node = pick_machine(world, random);
+    let machine = &world.machines[node];
+    (!machine.disk.spares_metadata || !machine.config.roles.controller).then_some(node)
+}
+
+fn wipe(world: &mut World, random: &mut Stream) -> Option<Blow> {
+    let node = pick_whole_disk(world, random)?;
     world.note_damaged_disk(node);
     world.lose_power(node);
     world.machines[node].disk.wipe();
@@ -59,7 +66,7 @@ fn wipe(world: &mut World, random: &mut Stream) -> Option<Blow> {
 
 /// The first strike keeps an image, later ones put it back or keep a new one.
 fn roll_back(world: &mut World, random: &mut Stream) -> Option<Blow> {
-    let node = pick_machine(world, random);
+    let node = pick_whole_disk(world, random)?;
     match world.images.remove(&node) {
         Some(image) if random.chance(500_000) => {
             world.note_damaged_disk(node);

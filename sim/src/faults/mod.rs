@@ -9,6 +9,7 @@ mod crash;
 mod cut_brokers;
 mod cut_controllers;
 mod damage;
+mod damaged_voter;
 mod disk_error;
 mod disk_full;
 mod ghost;
@@ -19,6 +20,7 @@ mod late_message;
 mod links;
 mod lost_directory;
 mod lost_disk;
+mod lost_request;
 mod lost_segment;
 mod metadata_lag;
 mod moved_controller;
@@ -59,6 +61,7 @@ use crate::world::{Event, World};
 
 pub(crate) use given_up::give_up;
 pub(crate) use late_message::{abandon, delay_request};
+pub(crate) use lost_request::loses_request;
 pub(crate) use metadata_lag::NAME as METADATA_LAG;
 pub(crate) use overtaken::restart;
 use rolling_restart::Rolling;
@@ -183,6 +186,8 @@ pub const TABLE: &[FaultKind] = &[
     late_message::KIND,
     metadata_lag::KIND,
     stale_request::KIND,
+    lost_request::KIND,
+    damaged_voter::KIND,
 ];
 
 /// The fault of that name.
@@ -248,6 +253,10 @@ pub struct Faults {
     delays: SortedMap<Purpose, late_message::Delay>,
     /// The next requests between nodes that arrive after their connection has failed.
     postponed: SortedMap<Purpose, stale_request::Postponement>,
+    /// The nodes that lose their first requests.
+    losing: Option<lost_request::Losing>,
+    /// How far the fault of that name has come.
+    damaged_voter: damaged_voter::Stage,
     /// The broker whose fetches of the metadata log stall, and until when.
     lagging: Option<(NodeId, Time)>,
     /// The victim votes, and its copy of the metadata log was damaged.

@@ -33,31 +33,41 @@ pub(super) fn harm(world: &mut World, random: &mut Stream, harm: Harm) -> Option
         world.lose_power(node);
     }
     start_later(world, random, node);
-    let mut harmed = Vec::new();
-    for _ in 0..random.scaled(1, 4) {
-        let mut logs = world.machines[node].disk.logs_at_rest();
-        logs.retain(|log| has_others(world, node, &log.name) && !is_unseen_by_voter(world, node, log));
-        let is_internal = |place: usize| logs[place].name.topic.starts_with("__");
-        let places = (0..logs.len()).map(|place| (is_internal(place), place)).collect();
-        let Some((_, place)) = pick_by_kind(random, places) else { break };
-        let log = &logs[place];
-        let path = random.pick(&log.read_through);
-        if world.machines[node].disk.harm(path, harm) {
-            world.replicas.on_damaged(node, &log.name, log.vouched);
-            world.faults.has_damaged_voter |=
-                &*log.name.topic == METADATA_TOPIC && mere_broker(world).is_none();
-            world.hit(Point::CopyDamaged);
-            harmed.push(format!("{} (synced below {})", path.name, log.vouched));
-        }
-    }
+    let harmed: Vec<String> =
+        (0..random.scaled(1, 4)).filter_map(|_| harm_log(world, random, node, harm, |_| true)).collect();
     Blow::once(format!(
         "n{node}, {}",
         if harmed.is_empty() { "no file".to_owned() } else { harmed.join(", ") }
     ))
 }
 
+/// Harms one of the `wanted` logs of a node that is down. Returns which file.
+pub(super) fn harm_log(
+    world: &mut World,
+    random: &mut Stream,
+    node: NodeId,
+    harm: Harm,
+    wanted: impl Fn(&TopicPartition) -> bool,
+) -> Option<String> {
+    let mut logs = world.machines[node].disk.logs_at_rest();
+    logs.retain(|log| {
+        wanted(&log.name) && has_others(world, node, &log.name) && !is_unseen_by_voter(world, node, log)
+    });
+    let is_internal = |place: usize| logs[place].name.topic.starts_with("__");
+    let places = (0..logs.len()).map(|place| (is_internal(place), place)).collect();
+    let log = &logs[pick_by_kind(random, places)?.1];
+    let path = random.pick(&log.read_through);
+    if !world.machines[node].disk.harm(path, harm) {
+        return None;
+    }
+    world.replicas.on_damaged(node, &log.name, log.vouched);
+    world.faults.has_damaged_voter |= &*log.name.topic == METADATA_TOPIC && mere_broker(world).is_none();
+    world.hit(Point::CopyDamaged);
+    Some(format!("{} (synced below {})", path.name, log.vouched))
+}
+
 /// Whether another replica of a partition may lead, too: what was lost with the only one is for an operator to decide.
-fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
+pub(super) fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
     if &*name.topic == METADATA_TOPIC {
         // Voters that may change may be fewer soon.
         let machine = &world.machines[victim];
@@ -73,7 +83,7 @@ fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -> bool {
 
 /// Whether damage to a voter's metadata log might look like a torn end. The contract excuses what is lost then, and with lost
 /// metadata nothing is left to check.
-fn is_unseen_by_voter(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
+pub(super) fn is_unseen_by_voter(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
     let is_voter = &*log.name.topic == METADATA_TOPIC && world.machines[victim].config.roles.controller;
     is_voter && world.replicas.log_named(victim, &log.name).is_none_or(|held| held.synced_end > log.vouched)
 }

@@ -32,6 +32,9 @@ pub(super) fn finish(world: &mut World, plan: &Plan) -> Result<(), Violation> {
         world.heal();
         go(world, world.now().after_ms(5_000))?;
     } else {
+        // Two passes of the scrubber: only one that begins after the last damage is judged.
+        let intervals = plan.machines.iter().map(|machine| machine.config.scrub_interval_ms.unsigned_abs());
+        go(world, world.now().after_ms(2 * intervals.max().unwrap_or(0)))?;
         world.patience_ms = world.patience_ms.min(PATIENCE_MS);
         let Err(violation) = phases::finish(world, plan.luck, &plan.brokers(), |_| Ok(())) else {
             return Ok(());

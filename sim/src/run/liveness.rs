@@ -7,8 +7,9 @@
 use klamm_core::types::{BrokerId, TopicPartition};
 
 use super::phases::{demand, wait_for_ready};
-use crate::checkers::Violation;
+use crate::checkers::{Check, Violation};
 use crate::clients::decider::Decider;
+use crate::clients::mover::Mover;
 use crate::clients::prober::{Prober, ProberConfig};
 use crate::clients::producer::{Producer, ProducerConfig};
 use crate::coverage::Point;
@@ -101,9 +102,10 @@ fn draw_core(world: &World, plan: &Plan, random: &mut Stream) -> Vec<NodeId> {
 
 /// Partitions that nobody may lead, and in which nothing was ever committed: there were never enough replicas in sync for that, and
 /// the only one was on the damaged disk. Or the damaged one has led with a legal loss, and the others have given up their logs for
-/// its own. They wait for an operator. Anywhere else another replica has what was committed, and leads.
+/// its own. Or every copy may be damaged. They wait for an operator.
+/// Anywhere else another replica has what was committed, and leads.
 fn undecided(world: &World) -> Vec<TopicPartition> {
-    let Some(image) = world.newest_image().filter(|_| world.faults.victim.is_some()) else {
+    let Some(image) = world.newest_image().filter(|_| has_damage(world)) else {
         return Vec::new();
     };
     let waits = |truth: &&crate::replicas::Truth| {
@@ -111,14 +113,20 @@ fn undecided(world: &World) -> Vec<TopicPartition> {
         let state = topic.and_then(|topic| topic.partitions.get(&truth.name.partition));
         let nobody_may =
             state.is_some_and(|it| it.leader.is_none() && it.isr.is_empty() && it.elr.is_empty());
-        nobody_may && truth.may_depend_on_one_copy()
+        nobody_may
+            && (truth.may_depend_on_one_copy() || world.ledger.is_damaged(Scope::partition(&truth.name)))
     };
     world.replicas.partitions().iter().filter(waits).map(|truth| truth.name.clone()).collect()
 }
 
+/// Whether the run damages disks. In a scenario, the script decides about elections.
+fn has_damage(world: &World) -> bool {
+    world.faults.victim.is_some() || world.ledger.damaged && !world.is_scripted()
+}
+
 /// Whoever operates the cluster decides about them, and about no others.
 pub(super) fn decide(world: &mut World, seed: u64, brokers: &[NodeId]) -> Result<(), Violation> {
-    if world.faults.victim.is_none() {
+    if !has_damage(world) {
         return Ok(());
     }
     wait_for_ready(world)?;
@@ -168,8 +176,18 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
         partitions: partitions.clone(),
         core: core.iter().map(id_of).collect(),
     };
-    let prober = world.add_client(Box::new(Prober::new(plan.luck, world.now(), &brokers, config)));
-    demand_client(world, "the healed nodes to form a cluster", prober)?;
+    let probe = |world: &mut World, what: &str| {
+        let prober = Prober::new(plan.luck, world.now(), &brokers, config.clone());
+        let prober = world.add_client(Box::new(prober));
+        demand_client(world, what, prober)
+    };
+    probe(world, "the healed nodes to form a cluster")?;
+    if let Some((partition, replicas)) = reassignment(world, &config.brokers) {
+        let mover = Mover::once(plan.luck, world.now(), &brokers, partition, replicas);
+        let mover = world.add_client(Box::new(mover));
+        demand_client(world, "the healed nodes to accept a reassignment", mover)?;
+        probe(world, "the healed nodes to complete a reassignment")?;
+    }
     // Whoever is recorded as leading a partition is let in, of any partition: clients are sent there.
     demand_all(world, "all leaders to be unfenced", |world| fenced_leader(world))?;
     if partitions.is_empty() {
@@ -192,6 +210,21 @@ fn serve(world: &mut World, plan: &Plan, core: &[NodeId]) -> Result<(), Violatio
     };
     let producer = world.add_client(Box::new(Producer::new(plan.luck, world.now(), &brokers, config)));
     demand_client(world, "the healed nodes to commit records", producer)
+}
+
+/// A reassignment from one healed broker to another, of a partition that keeps a replica on a broker that is not healed.
+fn reassignment(world: &World, healed: &[BrokerId]) -> Option<(PartitionId, Vec<BrokerId>)> {
+    let image = world.newest_image()?;
+    world.replicas.partitions().iter().find_map(|truth| {
+        let partition = truth.workload.filter(|it| !world.ledger.partitions[*it].is_transactional)?;
+        let state = image.topic(&truth.name.topic)?.partitions.get(&truth.name.partition)?;
+        let from = state.leader.filter(|id| healed.contains(id))?;
+        let to = *healed.iter().find(|id| !state.replicas.contains(id))?;
+        let is_degraded = state.replicas.iter().any(|id| !healed.contains(id) && !state.isr.contains(id));
+        let replicas = state.replicas.iter().map(|id| if *id == from { to } else { *id });
+        (is_degraded && state.adding.is_empty() && state.removing.is_empty())
+            .then(|| (partition, replicas.collect()))
+    })
 }
 
 /// Looks now and then what is `missing`, until nothing is.
@@ -278,8 +311,16 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
 pub(super) fn replicas_agree(world: &mut World) -> Result<(), Violation> {
     wait_for_ready(world)?;
     demand_all(world, "the replicas to catch up", |world| {
-        // A damaged log may never catch up. Waiting for it would keep the audit from the other partitions.
+        // A damaged log may never catch up. Waiting for it would keep the audit from the other partitions, so it is judged at once.
         let ledger = &world.ledger;
         world.replicas.lagging(|name| !ledger.is_damaged(Scope::partition(name)))
-    })
+    })?;
+    let names = world.replicas.partitions().iter().map(|truth| truth.name.clone());
+    let damaged: Vec<_> = names.filter(|name| world.ledger.is_damaged(Scope::partition(name))).collect();
+    for name in damaged {
+        if let Some(sentence) = world.replicas.lagging(|other| *other == name) {
+            world.ledger.raise_in(Check::Live, world.now(), &name, sentence);
+        }
+    }
+    Ok(())
 }

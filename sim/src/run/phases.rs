@@ -39,6 +39,7 @@ fn set_up(world: &mut World, plan: &Plan) {
     }
     for (node, machine) in plan.machines.iter().enumerate() {
         world.prepare_disk(node, machine.format.as_ref().map(|format| format.directory), machine.files());
+        world.machines[node].disk.spares_metadata = plan.spares_metadata();
     }
     world.set_voters(&plan.first_voters);
     world.fencing = Some(crate::fencing::Monitor::new(plan.luck, plan.machines.len()));

@@ -79,7 +79,9 @@ impl Focus {
     /// Draws the focus of a run of one machine, or of many.
     pub(super) fn draw(random: &mut Stream, is_cluster: bool) -> &'static Self {
         let weights = ALL.map(|focus| if is_cluster { focus.weights.1 } else { focus.weights.0 });
-        ALL[random.weighted(&weights)]
+        let focus = ALL[random.weighted(&weights)];
+        let is_replaced = is_cluster && focus.name == EVERYTHING.name && random.chance(DAMAGED_VOTER_CHANCE);
+        if is_replaced { &DAMAGED_VOTER } else { focus }
     }
 
     /// Draws whether a run has such clients.
@@ -98,7 +100,10 @@ impl Focus {
 /// In so many of a million runs that allow it, the only copy of something is damaged.
 const ONLY_COPY_CHANCE: u32 = 120_000;
 
-const ALL: [&Focus; 14] = [
+/// So many of a million clusters that would have everything have a damaged voter instead.
+const DAMAGED_VOTER_CHANCE: u32 = 150_000;
+
+const ALL: [&Focus; 15] = [
     &EVERYTHING,
     &DAMAGE,
     &DAMAGED_REPLICA,
@@ -113,6 +118,7 @@ const ALL: [&Focus; 14] = [
     &UNCLEAN,
     &QUORUM,
     &ACCESS,
+    &DAMAGED_VOTER,
 ];
 
 const ALWAYS: u32 = 1_000_000;
@@ -189,6 +195,21 @@ const DAMAGED_REPLICA: Focus = Focus {
     config: notice_soon,
     workload: |random, workload| workload.spread_records(random),
     ..LITTLE
+};
+
+/// A calm cluster, because the fault needs a working quorum, and a metadata log whose synced offset is checkpointed.
+const DAMAGED_VOTER: Focus = Focus {
+    name: "a damaged voter",
+    weights: (0, 0),
+    clusters: &[THREE],
+    clients: &[],
+    faults: &["damaged-voter"],
+    config: |random, config| {
+        notice_soon(random, config);
+        config.synced_checkpoint_interval_ms = draw_ms(random, 10, 30);
+        config.metadata_idle_interval_ms = 500;
+    },
+    ..DAMAGED_REPLICA
 };
 
 const RECOVERY: Focus = Focus {
@@ -461,6 +482,7 @@ const QUORUM: Focus = Focus {
         "overtaken",
         "replaced-disk",
         "moved-controller",
+        "lost-request",
         "metadata-lag",
         "stale-request",
     ],

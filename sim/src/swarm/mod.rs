@@ -232,6 +232,10 @@ impl Plan {
         let mix = focus.draw_mix(random);
         let scrub_chance = if matches!(mix, Mix::Damage | Mix::OneCopy) { 600_000 } else { 100_000 };
         config::draw_scrub(&mut Stream::new(seed, "scrub config"), &mut common, scrub_chance);
+        if mix == Mix::Damage {
+            // A pass is judged only if nothing was damaged since the end of the one before.
+            common.scrub_interval_ms /= 4;
+        }
         let brokers_min = if mix == Mix::OneCopy { copies::COPIES } else { 1 };
         let small_batch_bytes = u64::from(common.topic.segment_bytes.unsigned_abs()) / 2;
         let mut configs = if many {
@@ -276,6 +280,7 @@ impl Plan {
                 access::draw(&mut Stream::new(seed, "access"), &mut machines, &workload.topics, chaos_ms);
         }
         (focus.workload)(&mut Stream::new(seed, "focus of the workload"), &mut workload);
+        rare::throttle_hard(&mut Stream::new(seed, "hard throttle"), &mut workload);
         let tester = &mut Stream::new(seed, "tester in the plan");
         let has_tester = focus.has(tester, ClientKind::Tester) || tester.chance(limits::TESTER_CHANCE);
         limits::draw(seed, &mut machines, &mut workload, has_tester && mix != Mix::OneCopy);

@@ -1,7 +1,7 @@
 //! Settings and clients that make rare states common: metadata snapshots for running brokers, offsets that are listed during faults,
-//! and consumers that share an instance id.
+//! consumers that share an instance id, throttles that take effect, and damage that leaves something to check.
 
-use super::workload::count_partitions;
+use super::workload::{Workload, count_partitions};
 use super::{MachinePlan, Plan};
 use crate::clients::SimClient;
 use crate::clients::lister::Lister;
@@ -15,6 +15,10 @@ const LISTER_CHANCE: u32 = 350_000;
 const TWINS_CHANCE: u32 = 600_000;
 /// So many of a million clusters get lagging brokers although their mix of faults has none.
 const LAG_CHANCE: u32 = 200_000;
+/// So many of a million throttled reassignments have a low rate.
+const HARD_THROTTLE_CHANCE: u32 = 600_000;
+/// So many of a million runs that damage the only copy spare the metadata.
+const SPARED_METADATA_CHANCE: u32 = 850_000;
 /// Longer intervals between snapshots are those of runs that have turned them off.
 const SNAPSHOT_INTERVAL_MS_MAX: i64 = 600_000;
 
@@ -40,7 +44,20 @@ pub(super) fn snapshot_often(
     }
 }
 
+/// Lowers the throttle of some reassignments below the rate of the producers, so that it takes effect.
+pub(super) fn throttle_hard(random: &mut Stream, workload: &mut Workload) {
+    let throttle = workload.mover.as_mut().and_then(|mover| mover.throttle.as_mut());
+    if let Some(rate) = throttle.filter(|_| random.chance(HARD_THROTTLE_CHANCE)) {
+        *rate = random.scaled(2_000, 20_000);
+    }
+}
+
 impl Plan {
+    /// Whether damage to the only copy hits only the files of partitions. After damage to the metadata, little is left to check.
+    pub(crate) fn spares_metadata(&self) -> bool {
+        Stream::new(self.seed, "spared metadata").chance(SPARED_METADATA_CHANCE)
+    }
+
     pub(super) fn has_lister(&self) -> bool {
         Stream::new(self.seed, "lister plan").chance(LISTER_CHANCE)
     }

@@ -149,6 +149,9 @@ impl World {
     }
 
     pub(super) fn transmit_request(&mut self, index: usize, request: PeerRequest) {
+        if crate::faults::loses_request(self, index, request.header.api_key) {
+            return;
+        }
         crate::faults::delay_request(self, index);
         if let Some(monitor) = &mut self.fencing {
             monitor.on_peer_request(index);

@@ -160,6 +160,11 @@ impl World {
         }
     }
 
+    /// Whether a script drives this world.
+    pub(crate) fn is_scripted(&self) -> bool {
+        self.scripted.is_some()
+    }
+
     /// Ends a pause.
     pub(crate) fn wake_up(&mut self, node: NodeId) {
         self.machines[node].paused_until = Some(self.now());
