@@ -132,6 +132,9 @@ const MENDED_OF_A_SIZE: &[(Size, u64, &str)] = &[
         6_318,
         "retention was expected of a replica whose move the controller had not recorded yet",
     ),
+    (Size::Small, 310_291_749_210, "a repeated JoinGroup was taken for a renewal of the session"),
+    (Size::Any, 310_291_841_292, "a full disk made deleted segments look like lost ones"),
+    (Size::Any, 310_291_841_418, "a rejected fetch changed the windows of the replication throttle"),
     (Size::One, 4_487_940_247, "a static member forgot what it had to give up"),
     (
         Size::One,
