@@ -74,7 +74,7 @@ impl Hash128 {
     }
 }
 
-/// `rotate_left` without its two calls.
+#[expect(clippy::manual_rotate, reason = "`rotate_left` takes two calls in an incremental build")]
 #[inline(always)]
 fn rotate(word: u64, bits: u32) -> u64 {
     word << bits | word >> (64 - bits)
