@@ -137,6 +137,9 @@ impl Log {
             .expect("the disk reported the removal of a segment that was not under way");
         if self.is_open() {
             self.remove_old_segments(cx);
+            if let Some((due, _)) = self.renamed.front().filter(|(due, _)| *due <= cx.now.monotonic) {
+                cx.timers.arm(Timer::DeleteFiles(self.name.id), *due);
+            }
         }
     }
 
@@ -163,7 +166,13 @@ impl Log {
     }
 
     /// Removes files whose `file.delete.delay.ms` is over.
+    ///
+    /// They stay until the disk has answered their renaming, and with it the earlier write of the leader epochs. If that write fails,
+    /// only these files tell the next start that the segments were deleted, and not lost.
     pub(super) fn remove_renamed_segments(&mut self, cx: &mut Cx<'_>) {
+        if self.removing > 0 {
+            return;
+        }
         let mut steps = Vec::new();
         while self.renamed.front().is_some_and(|(due, _)| *due <= cx.now.monotonic) {
             let (_, paths) = self.renamed.pop_front().expect("checked");
@@ -281,6 +290,23 @@ mod tests {
         assert_eq!(h.pending.iter().filter(is_removal).count(), 1);
         h.settle(&mut log);
         assert_eq!(log.segments[0].base, log.log_start_offset());
+    }
+
+    /// Goal: the files of a deleted segment outlast the write of the leader epochs, which may fail, however short their delay is.
+    #[test]
+    fn deleted_files_stay_until_the_leader_epochs_are_written() {
+        let mut h = Harness::new();
+        let mut log = h.create();
+        fill(&mut h, &mut log, 60);
+        h.settle(&mut log);
+        log.config.file_delete_delay_ms = 0;
+        let start = log.segments[1].base;
+        h.with_cx(|cx| log.raise_log_start(cx, start, LogStartCause::Request));
+        for stays in [true, false] {
+            h.with_cx(|cx| log.remove_renamed_segments(cx));
+            h.settle(&mut log);
+            assert_eq!(h.disk.list().iter().any(|name| name.ends_with(".log.deleted")), stays);
+        }
     }
 
     /// Goal: the start of a log never goes back, and an empty segment is not closed, however old it is.

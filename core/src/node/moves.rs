@@ -294,7 +294,7 @@ impl Node {
 
     /// Whether replicas here are copied between directories faster than they may be.
     fn moves_too_fast(&mut self, now: Now) -> bool {
-        if self.throttles.directories.is_idle() {
+        if self.throttles.directories.has_passed(now.monotonic) {
             return false;
         }
         let bound = throttle_bound(&self.env.image, self.env.config.node_id, DIRECTORY_RATE);

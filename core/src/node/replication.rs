@@ -151,11 +151,11 @@ impl Node {
 
     /// Whether the followers here have fetched more of throttled replicas than they may.
     fn fetches_too_fast(&mut self, now: Now) -> bool {
-        if self.throttles.follower.is_idle() {
+        if self.throttles.follower.has_passed(now.monotonic) {
             return false;
         }
         let bound = throttle_bound(&self.env.image, self.env.config.node_id, FOLLOWER_RATE);
-        self.throttles.follower.exceeds(now.monotonic, bound)
+        crate::probe::reached(FOLLOWER_RATE, self.throttles.follower.exceeds(now.monotonic, bound))
     }
 
     /// A leader has answered a fetch, or the answer is lost.

@@ -75,6 +75,8 @@ pub struct Disk {
     pub faults: DiskFaults,
     /// Nothing that is not synced survives the next power loss.
     pub(crate) keeps_synced_only: bool,
+    /// Random damage hits only the files of partitions other than the metadata log.
+    pub(crate) spares_metadata: bool,
     draws: Draws,
     counters: DiskCounters,
     sweep_at: usize,
@@ -96,6 +98,7 @@ impl Disk {
             latency,
             faults: DiskFaults::default(),
             keeps_synced_only: false,
+            spares_metadata: false,
             draws: Draws::new(seed, node),
             astray: Vec::new(),
             damaged: Vec::new(),

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use klamm_core::disk::{DirIndex, Path};
 use klamm_core::log::checkpoint::parse_offsets;
-use klamm_core::types::{Offset, TopicPartition};
+use klamm_core::types::{METADATA_TOPIC, Offset, TopicPartition};
 
 use super::file::File;
 use super::tree::{InodeId, Tree};
@@ -71,7 +71,9 @@ impl Disk {
     }
 
     fn damage_any(&mut self, damage: fn(&mut File, &mut Stream) -> bool) -> bool {
-        let Some(id) = pick_file(&self.tree, &mut self.draws.rest) else { return false };
+        let Some(id) = pick_target(&mut self.tree, self.spares_metadata, &mut self.draws.rest) else {
+            return false;
+        };
         let hit = self.tree.file(id).is_some_and(|file| damage(file, &mut self.draws.rest));
         if hit {
             self.counters.damaged_at_rest += 1;
@@ -149,8 +151,11 @@ impl Disk {
 
     /// Sends a write meant for `intended` somewhere else. Returns whether there was another place.
     pub(super) fn misdirect(&mut self, intended: InodeId, data: &[Bytes]) -> bool {
+        if self.spares_metadata && is_metadata(&self.tree, intended) {
+            return false;
+        }
         let random = &mut self.draws.misdirect;
-        let Some(victim) = pick_file(&self.tree, random) else { return false };
+        let Some(victim) = pick_target(&mut self.tree, self.spares_metadata, random) else { return false };
         let Some(file) = self.tree.file(victim) else { return false };
         if victim == intended || file.len() == 0 {
             return false;
@@ -188,4 +193,20 @@ impl Disk {
         self.tree = image.0.clone();
         self.counters.damaged_at_rest += 1;
     }
+}
+
+/// Whether a file belongs to the metadata log, or describes all logs of its directory.
+fn is_metadata(tree: &Tree, file: InodeId) -> bool {
+    tree.directory_of(file).is_none_or(|name| name.starts_with(METADATA_TOPIC))
+}
+
+/// The file that random damage hits. Where the metadata is spared, it is often a large one: most bytes of a disk are in segments.
+fn pick_target(tree: &mut Tree, spares_metadata: bool, random: &mut Stream) -> Option<InodeId> {
+    if !spares_metadata {
+        return pick_file(tree, random);
+    }
+    let count = if random.chance(500_000) { 1 } else { 8 };
+    let drawn = (0..32).filter_map(|_| pick_file(tree, random));
+    let drawn: Vec<InodeId> = drawn.filter(|id| !is_metadata(tree, *id)).take(count).collect();
+    drawn.into_iter().max_by_key(|id| tree.file(*id).map_or(0, |file| file.len()))
 }

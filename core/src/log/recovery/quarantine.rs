@@ -109,6 +109,13 @@ impl Log {
         (is_gone && opening.truncate_to.is_none()).then_some(start)
     }
 
+    /// Whether [`Self::lost_beginning`] needs this file of a deleted segment until the leader epochs are written again.
+    pub(super) fn marks_deletion(&self, path: &Path) -> bool {
+        let starts = self.epochs.entries().first().zip(self.segments.front());
+        path.name.ends_with(".log.deleted")
+            && starts.is_some_and(|(epoch, oldest)| epoch.start_offset < oldest.base)
+    }
+
     /// Below it a gap between batches may be the work of compaction. Anywhere else the offset of a batch is not what was written.
     pub(super) fn compacted_end(&mut self) -> Offset {
         let gaps_end = self.gaps_end();
@@ -287,6 +294,27 @@ mod tests {
             (log.log_end_offset(), log.lost()),
             (0, Some(Lost { log_end_offset: 0, synced_end: 120 }))
         );
+    }
+
+    /// Goal: the same if the next start is interrupted too. Method: the process dies after each step of its recovery.
+    #[test]
+    fn an_interrupted_recovery_does_not_forget_a_deletion() {
+        let (mut h, bases, _) = crashed();
+        let path =
+            |name: &str| Path::new(0, alloc::format!("{}/{:020}{name}", Harness::name().partition, bases[0]));
+        h.disk.run_steps(&[DiskStep::Rename { from: path(".log"), to: path(".log.deleted") }]);
+        let topic = h.topic.clone();
+        let mut log = h.with_cx(|cx| Log::open(cx, Harness::name(), topic, synced_to(120)));
+        while let Some(op) = h.pending.front() {
+            for done in 0..=op.steps.len() {
+                let mut next = on(&h.disk);
+                next.disk.run_steps(&op.steps[..done]);
+                let log = next.open(synced_to(120));
+                assert_eq!((log.log_start_offset(), log.lost()), (bases[1], None), "{:?}", &op.steps[..done]);
+            }
+            h.step(&mut log);
+        }
+        assert!(!h.disk.list().iter().any(|name| name.ends_with(".deleted")));
     }
 
     /// Goal: files of deleted segments, which stay for a minute, do not explain that the segment behind them is gone.

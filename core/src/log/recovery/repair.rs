@@ -72,7 +72,11 @@ impl Log {
         if let Some(cut) = &loader.cut {
             self.apply_cut(cx, cut, &mut steps);
         }
-        steps.extend(loader.rubbish.iter().map(|path| DiskStep::Remove { path: path.clone() }));
+        let (markers, rubbish): (Vec<_>, Vec<_>) =
+            core::mem::take(&mut loader.rubbish).into_iter().partition(|path| self.marks_deletion(path));
+        steps.extend(rubbish.into_iter().map(|path| DiskStep::Remove { path }));
+        // Only their names are needed, and a full disk needs their space for the leader epochs.
+        steps.extend(markers.iter().map(|path| DiskStep::Truncate { path: path.clone(), length: 0 }));
         self.place_log_start(cx, &mut loader, &mut steps);
         let is_kept =
             |step: &&DiskStep| matches!(step, DiskStep::Rename { to, .. } if to.name.ends_with(".damaged"));
@@ -91,6 +95,7 @@ impl Log {
             let text = checkpoint::encode_epochs(self.epochs.entries());
             steps.extend(DiskStep::replace(&self.files.file(EPOCHS_FILE), vec![text]));
         }
+        steps.extend(markers.into_iter().map(|path| DiskStep::Remove { path }));
         let active = self.active_segment().base;
         self.active.path = self.files.segment(active, Suffix::Log);
         self.active.roll_jitter_ms = self.draw_jitter(cx);
