@@ -417,9 +417,14 @@ pub(crate) fn parse(content: Bytes, kind: ListenerKind) -> Result<Request, Rejec
 }
 
 /// Something has happened at a partition where a request waits for the high watermark.
-pub(crate) fn committed(node: &mut Node, fx: &mut Effects, ticket: Ticket) {
+pub(crate) fn committed(
+    node: &mut Node,
+    fx: &mut Effects,
+    ticket: Ticket,
+    at: crate::types::TopicIdPartition,
+) {
     match node.delayed.find_mut(ticket) {
-        Some(Delayed::Produce(_)) => produce::on_committed(node, fx, ticket),
+        Some(Delayed::Produce(_)) => produce::on_committed(node, fx, ticket, at),
         Some(Delayed::Markers(_)) => write_txn_markers::on_committed(node, fx, ticket),
         Some(_) | None => {}
     }

@@ -368,7 +368,7 @@ fn refuse(answer: &mut PartitionProduceResponse, error: AppendError) {
 /// With acks=0, too: the request is over when its records have left the memory, so a producer that waits for nobody is held
 /// back like any other once the disk is slower.
 fn settle(node: &mut Node, fx: &mut Effects, ticket: Ticket, mut delayed: DelayedProduce) {
-    look(node, &mut delayed);
+    look(node, &mut delayed, None);
     if delayed.is_done() {
         return finish(node, fx, ticket, delayed);
     }
@@ -385,16 +385,18 @@ fn settle(node: &mut Node, fx: &mut Effects, ticket: Ticket, mut delayed: Delaye
     node.delayed.park(ticket, Delayed::Produce(delayed));
 }
 
-/// Settles every batch whose fate is known by now. What was appended stays in the log, whatever the client is told.
-fn look(node: &Node, delayed: &mut DelayedProduce) {
+/// Settles the batches whose outcome is known by now: those of one partition, or all. What was appended stays in the log, whatever
+/// the client is told.
+fn look(node: &Node, delayed: &mut DelayedProduce, only: Option<TopicIdPartition>) {
     let acks = delayed.acks;
     let fate = |id: &TopicIdPartition, required: i64| match node.partitions.get(id) {
         Some(partition) => partition.acknowledges(&node.env.config, acks, required),
         None => Some(Err(node.offline.error_of(*id))),
     };
-    for (slot, id, required) in core::mem::take(&mut delayed.uncommitted) {
-        match fate(&id, required) {
-            None => delayed.uncommitted.push((slot, id, required)),
+    let mut uncommitted = core::mem::take(&mut delayed.uncommitted);
+    uncommitted.retain(|&(slot, id, required)| {
+        match only.is_none_or(|only| only == id).then(|| fate(&id, required)).flatten() {
+            None => return true,
             Some(Ok(())) => {}
             // What becomes of records later is not asked with acks=0, only whether they could be written.
             Some(Err(code)) if acks == 0 && code != ErrorCode::KAFKA_STORAGE_ERROR => {}
@@ -404,7 +406,9 @@ fn look(node: &Node, delayed: &mut DelayedProduce) {
                 answer.base_offset = -1;
             }
         }
-    }
+        false
+    });
+    delayed.uncommitted = uncommitted;
 }
 
 fn finish(node: &mut Node, fx: &mut Effects, ticket: Ticket, mut delayed: DelayedProduce) {
@@ -443,7 +447,7 @@ fn tell_leaders(node: &Node, ticket: Ticket, delayed: &mut DelayedProduce) {
 }
 
 /// Something has happened at a partition this request waits at: it is looked at again.
-pub(crate) fn on_committed(node: &mut Node, fx: &mut Effects, ticket: Ticket) {
+pub(crate) fn on_committed(node: &mut Node, fx: &mut Effects, ticket: Ticket, at: TopicIdPartition) {
     // Among those who wait at a partition that is led here no more are fetches, too: they are looked at elsewhere.
     if !matches!(node.delayed.find_mut(ticket), Some(Delayed::Produce(_))) {
         return;
@@ -451,7 +455,7 @@ pub(crate) fn on_committed(node: &mut Node, fx: &mut Effects, ticket: Ticket) {
     let Some(Delayed::Produce(mut delayed)) = node.delayed.take(ticket) else {
         unreachable!("it was just there")
     };
-    look(node, &mut delayed);
+    look(node, &mut delayed, Some(at));
     if delayed.is_done() {
         return finish(node, fx, ticket, delayed);
     }

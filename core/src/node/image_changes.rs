@@ -236,7 +236,7 @@ impl Node {
             let waiters =
                 self.partitions.get_mut(&id).expect("the partition is on this broker").take_all_waiters();
             for ticket in waiters {
-                api::committed(self, fx, ticket);
+                api::committed(self, fx, ticket, id);
                 self.resume(now, fx, ticket);
             }
             self.unload_shares(now, fx, id);
@@ -353,7 +353,7 @@ impl Node {
         let mut partition = self.partitions.remove(&id).expect("it is listed");
         let waiters = partition.take_all_waiters();
         for ticket in waiters {
-            api::committed(self, fx, ticket);
+            api::committed(self, fx, ticket, id);
             self.resume(now, fx, ticket);
         }
         api::wake_followers(self, now, fx, id);

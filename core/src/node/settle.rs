@@ -77,7 +77,7 @@ impl Node {
         let config = &self.env.config;
         let acknowledged = self.partitions.get_mut(&id).map(|partition| partition.take_acknowledged(config));
         for ticket in acknowledged.unwrap_or_default() {
-            api::committed(self, fx, ticket);
+            api::committed(self, fx, ticket, id);
         }
         if id == METADATA_PARTITION {
             self.on_metadata_log(now, fx);
