@@ -259,3 +259,33 @@ fn a_stale_export_is_refused() {
     work.produce("second");
     work.fails("storage recover-quorum --data data --from e --yes", 1, "has changed since it was exported");
 }
+
+/// Kills a broker whose latest records are synced only in its journal, and removes them from the segment as a power loss would.
+fn lose_power(work: &Work) {
+    let broker = Broker::start(&work.path("data"));
+    let mut synced = None;
+    for record in ["second", "third", "fourth"] {
+        fs::write(work.path("record"), record).expect("a file");
+        work.ok(&format!("produce orders --file record -b {}", broker.address));
+        // The first sync after a start goes to the segment.
+        synced.get_or_insert(fs::metadata(work.path("data").join(SEGMENT)).expect("a segment").len());
+    }
+    drop(broker);
+    let segment = fs::File::options().write(true).open(work.path("data").join(SEGMENT)).expect("a segment");
+    segment.set_len(synced.expect("a record was written") + 10).expect("it is writable");
+}
+
+#[test]
+fn records_that_only_the_journal_has_are_in_a_backup_and_in_the_next_start() {
+    let (work, all) = (Work::new(), "first\nsecond\nthird\nfourth\n");
+    lose_power(&work);
+    let before = tree(&work.path("data"));
+    work.ok("backup create saved --data data");
+    assert!(tree(&work.path("data")) == before, "a backup changes nothing");
+    work.ok("backup verify saved");
+    work.ok("backup restore saved --data restored");
+    assert_eq!(work.records("restored"), all);
+    assert_eq!(work.records("data"), all);
+    work.produce("fifth");
+    assert!(klamm_core::journal::FILES.iter().all(|name| !work.path("data").join(name).exists()));
+}

@@ -62,8 +62,9 @@ fn is_known(data: &Path) -> bool {
         .any(|line| line == "orders 0 2000")
 }
 
-/// Turns over one bit of the only segment, a quarter of the way in.
+/// Turns over one bit of the only segment, a quarter of the way in. Removes the journal, whose replay could repair it.
 fn damage(data: &Path) {
+    klamm_core::journal::FILES.iter().for_each(|name| drop(fs::remove_file(data.join(name))));
     let segment: PathBuf = data.join("orders-0").join(format!("{:020}.log", 0));
     let mut content = fs::read(&segment).expect("it is there");
     let at = content.len() / 4;

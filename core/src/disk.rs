@@ -77,6 +77,7 @@ impl DiskOp {
             Owner::Checkpoint(..) | Owner::Scrub(_) => true,
             // A replica that is closed for it waits.
             Owner::Move(_, op) => *op != MoveOp::Finish,
+            Owner::Journal(_, op) => matches!(op, JournalOp::Checkpoint(_)),
             Owner::Boot(_) | Owner::Quorum(_) => false,
         }
     }
@@ -102,6 +103,8 @@ pub enum Owner {
     Move(TopicIdPartition, MoveOp),
     /// The scrubber, which reads a partition's segments to verify them. Its reads should bypass caches.
     Scrub(TopicIdPartition),
+    /// The [journal](crate::journal) of a log directory. A node never sees its operations.
+    Journal(DirIndex, JournalOp),
 }
 
 impl Owner {
@@ -115,6 +118,8 @@ impl Owner {
             Self::Quorum(_) => Lane::Quorum,
             Self::Move(partition, _) => Lane::Move(*partition),
             Self::Scrub(_) => Lane::Scrub,
+            Self::Journal(dir, JournalOp::Checkpoint(_) | JournalOp::Retire) => Lane::JournalCheckpoint(*dir),
+            Self::Journal(dir, _) => Lane::Journal(*dir),
         }
     }
 }
@@ -136,6 +141,26 @@ pub enum Lane {
     Move(TopicIdPartition),
     /// The reads of the scrubber.
     Scrub,
+    /// The commits and the replay of one directory's journal.
+    Journal(DirIndex),
+    /// The checkpoints of one directory's journal.
+    JournalCheckpoint(DirIndex),
+}
+
+/// Why the journal accesses the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum JournalOp {
+    /// A step of the replay at start.
+    Replay,
+    /// Writes and syncs a group of entries.
+    Commit,
+    /// Syncs a segment of this log, so that its entries are not needed any more.
+    Checkpoint(TopicIdPartition),
+    /// Marks a file as empty.
+    Retire,
+    /// Removes the files, for a clean shutdown.
+    Remove,
 }
 
 /// The steps of a start and of an orderly stop.

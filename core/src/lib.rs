@@ -22,6 +22,7 @@ pub mod format;
 mod group;
 pub mod image;
 pub mod job;
+pub mod journal;
 mod json;
 pub mod log;
 pub mod loggers;

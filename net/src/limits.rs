@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use klamm_core::journal::JournalConfig;
+
 /// How much the adapter may hold, and how much it does at once.
 #[derive(Clone, Debug)]
 pub struct Limits {
@@ -32,6 +34,8 @@ pub struct Limits {
     /// Writes into the page cache of up to so many bytes are done by the logic thread: handing them over
     /// would cost more than doing them.
     pub inline_write_bytes: usize,
+    /// The size of the journal in each log directory.
+    pub journal: JournalConfig,
 }
 
 impl Default for Limits {
@@ -49,6 +53,7 @@ impl Default for Limits {
             disk_threads: 4,
             open_files: 512,
             inline_write_bytes: 256 << 10,
+            journal: JournalConfig::default(),
         }
     }
 }

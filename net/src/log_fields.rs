@@ -59,6 +59,7 @@ pub(crate) fn owner(owner: &Owner) -> &'static str {
         Owner::Quorum(_) => "controller quorum",
         Owner::Move(..) => "replica move",
         Owner::Scrub(_) => "scrubber",
+        Owner::Journal(..) => "journal",
     }
 }
 

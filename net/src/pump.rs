@@ -1,4 +1,4 @@
-//! The pump: the one logic thread of a node.
+//! The pump: the one task that runs the logic of a node.
 //!
 //! It takes what has arrived, hands it to the node, and performs the effects of the whole batch. So the
 //! appends of many connections share a sync, and a connection is woken once for many replies.
@@ -11,12 +11,13 @@ use std::time::Duration;
 use klamm_core::edge::{self, Admission, CloseReason, ConnId, Effect, Effects, Input, Peer, Reply};
 use klamm_core::event::{Event, Reason};
 use klamm_core::figures::EndOffsets;
+use klamm_core::journal::JournalConfig;
 use klamm_core::node::Node;
 use klamm_core::time::{Now, Timestamp};
 use klamm_core::types::TopicIdPartition;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::disk::{Disk, Submitted};
+use crate::disk::{Disk, Storage};
 use crate::kerberos::Kerberos;
 use crate::limits::Limits;
 use crate::loggers;
@@ -103,12 +104,10 @@ pub struct Pump<P: Platform, M: StateMachine> {
     machine: M,
     inputs: mpsc::Receiver<Arrival>,
     batch_inputs: usize,
-    disk: Disk<P>,
+    storage: Storage<P>,
     connections: BTreeMap<ConnId, mpsc::UnboundedSender<Outgoing>>,
     peers: Peers<P>,
     effects: Effects,
-    /// Answers of operations that were done at once.
-    done: VecDeque<Input>,
     life: watch::Receiver<Life>,
     on_event: Box<dyn FnMut(&Event) + Send>,
     ended: Option<Ended>,
@@ -129,7 +128,7 @@ pub struct Pump<P: Platform, M: StateMachine> {
 
 impl<P: Platform, M: StateMachine> Drop for Pump<P, M> {
     fn drop(&mut self) {
-        self.disk.close();
+        self.storage.disk.close();
     }
 }
 
@@ -151,11 +150,10 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             machine,
             inputs,
             batch_inputs: limits.batch_inputs,
-            disk,
+            storage: Storage::new(disk),
             connections: BTreeMap::new(),
             peers,
             effects: Effects::new(),
-            done: VecDeque::new(),
             life,
             on_event,
             ended: None,
@@ -169,6 +167,12 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             kerberos: Arc::default(),
             measures_work: false,
         }
+    }
+
+    /// Serves the node's syncs from a journal.
+    pub(crate) fn with_journal(mut self, config: JournalConfig, seed: u64) -> Self {
+        self.storage.open_journal(config, seed);
+        self
     }
 
     /// Counts there what goes over connections to other nodes.
@@ -225,6 +229,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             self.perform();
             self.state_log.update(now.monotonic, self.machine.node());
             self.walk_on();
+            self.peers.meters.worked(self.platform.now().monotonic.0.saturating_sub(now.monotonic.0));
         }
     }
 
@@ -269,6 +274,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 self.surveys.insert(number, answer);
                 Input::Survey(number, partitions)
             }
+            Arrival::Input(Input::Disk(op, result)) => return self.storage.receive(op, result),
             Arrival::Input(input) => input,
         };
         match &input {
@@ -276,7 +282,6 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 self.connections.remove(id);
                 self.kerberos.forget(*id);
             }
-            Input::Disk(op, _) => self.disk.taken_in(op),
             Input::Shutdown => self.state_log.close(now.monotonic, self.machine.node()),
             Input::Request(id, _) if self.measures_work => return self.measure(*id, now, input),
             _ => {}
@@ -301,11 +306,12 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             }
             // The list's memory is used again.
             self.effects = effects;
-            if self.done.is_empty() || self.ended.is_some() {
+            self.storage.run();
+            if self.storage.completed.is_empty() || self.ended.is_some() {
                 return;
             }
             let now = self.platform.now();
-            for input in self.done.drain(..) {
+            for input in self.storage.completed.drain(..) {
                 self.machine.handle(now, input, &mut self.effects);
             }
         }
@@ -317,7 +323,8 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                 // A connection that has gone meanwhile wants no reply.
                 if let Some(connection) = self.connections.get(&id) {
                     // Found now: later effects may give the names to other files.
-                    let files = edge::extents(&reply).map(|extent| self.disk.open_file(extent)).collect();
+                    let files =
+                        edge::extents(&reply).map(|extent| self.storage.disk.open_file(extent)).collect();
                     let _ = connection.send(Outgoing::Reply(reply, files));
                 }
             }
@@ -334,11 +341,8 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             }
             Effect::Send(channel, address, request) => self.peers.send(channel, address, *request),
             Effect::Disconnect(channel) => self.peers.disconnect(channel),
-            Effect::Disk(op) => match self.disk.submit(op) {
-                Submitted::Done(op, answer) => self.done.push_back(Input::Disk(op, answer)),
-                Submitted::Later => {}
-            },
-            Effect::Job(job) => self.disk.compute(job),
+            Effect::Disk(op) => self.storage.submit(op),
+            Effect::Job(job) => self.storage.disk.compute(job),
             Effect::Observe(event) => {
                 observe::log(&event);
                 self.state_log.observe(&event);
@@ -354,7 +358,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             Effect::SetLogLevel(logger, level) => loggers::change(logger, level),
             Effect::MeasureWork(is_wanted) => {
                 self.measures_work = is_wanted;
-                self.disk.measure_jobs(is_wanted);
+                self.storage.disk.measure_jobs(is_wanted);
             }
             Effect::Halt(reason) => self.ended = Some(Ended::Halted(reason)),
             Effect::Negotiate(ticket, listener, token) => {

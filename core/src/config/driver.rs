@@ -20,6 +20,8 @@ pub struct DriverSettings {
     pub connections_max: Option<u32>,
     /// `queued.max.request.bytes`: requests of all connections together that are in memory.
     pub request_bytes_max: Option<u64>,
+    /// `klamm.journal.bytes`: the most that the journal of a log directory holds; 0 disables it.
+    pub journal_bytes: Option<u64>,
     /// Where the log goes.
     pub log: LogSettings,
 }
@@ -56,6 +58,7 @@ const NETWORK_THREADS: &str = "num.network.threads";
 const IO_THREADS: &str = "num.io.threads";
 const CONNECTIONS_MAX: &str = "max.connections";
 const REQUEST_BYTES_MAX: &str = "queued.max.request.bytes";
+const JOURNAL_BYTES: &str = "klamm.journal.bytes";
 const LOG_FORMAT: &str = "klamm.log.format";
 const LOG_FILE: &str = "klamm.log.file";
 const LOG_FILE_BYTES: &str = "klamm.log.file.bytes";
@@ -83,6 +86,7 @@ impl DriverSettings {
             number(CONNECTIONS_MAX, Kind::Int, 0, i64::from(i32::MAX)).filter(|max| *max > 0);
         // Kafka's default is -1, for no bound.
         let request_bytes_max = number(REQUEST_BYTES_MAX, Kind::Long, -1, i64::MAX);
+        let journal_bytes = number(JOURNAL_BYTES, Kind::Long, 0, i64::from(u32::MAX));
         let defaults = LogSettings::default();
         // A file has room for many lines, so that it is not renamed all the time.
         let file_bytes = number(LOG_FILE_BYTES, Kind::Long, 64 << 10, i64::MAX);
@@ -103,6 +107,7 @@ impl DriverSettings {
         };
         Self {
             log,
+            journal_bytes: journal_bytes.map(i64::unsigned_abs),
             network_threads: network_threads.map(|count| u16::try_from(count).expect("in range")),
             io_threads: io_threads.map(|count| u16::try_from(count).expect("in range")),
             connections_max: connections_max.map(|count| u32::try_from(count).expect("in range")),

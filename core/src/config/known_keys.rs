@@ -294,6 +294,12 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     fixed("internal.metadata.max.batch.size.in.bytes", Int, "8388608", Ignored(INTERNAL)),
     fixed("kafka.metrics.polling.interval.secs", Int, "10", Ignored(NO_REPORTERS)),
     fixed("kafka.metrics.reporters", List, "", Ignored(NO_REPORTERS)),
+    fixed(
+        "klamm.journal.bytes",
+        Long,
+        "268435456",
+        Read("The maximum size of a log directory's journal; 0 disables it."),
+    ),
     fixed("klamm.log.file", String, "", Read("The file for the server log; empty for standard error.")),
     fixed("klamm.log.file.bytes", Long, "104857600", Read("The size at which klamm.log.file is rotated.")),
     fixed(

@@ -373,6 +373,7 @@ impl Node {
             Owner::Quorum(_) => self.on_quorum_disk(now, fx, op, result),
             Owner::Move(id, _) => self.on_move_disk(now, fx, id, op, result),
             Owner::Scrub(id) => self.on_scrub_read(now, fx, id, result),
+            Owner::Journal(..) => unreachable!("the journal takes the completions of its own operations"),
         }
     }
 

@@ -48,6 +48,10 @@ impl<P: Platform> Executor<P> {
         }
     }
 
+    pub(super) fn directories(&self) -> &[PathBuf] {
+        &self.directories
+    }
+
     /// Executes the steps in order until one fails.
     pub(super) fn perform(&self, op: &DiskOp) -> Result<DiskDone, DiskError> {
         in_order(op, |_, step| match (&op.owner, step) {

@@ -8,7 +8,9 @@
 mod executor;
 mod lanes;
 mod open_files;
+mod overlay;
 mod ready;
+mod storage;
 
 use std::fs::File;
 use std::ops::DerefMut;
@@ -19,7 +21,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use bytes::Bytes;
-use klamm_core::disk::{DiskDone, DiskError, DiskOp, DiskStep, Lane, Path};
+use klamm_core::disk::{DiskDone, DiskError, DiskOp, DiskStep, JournalOp, Lane, Owner, Path};
 use klamm_core::edge::Input;
 use klamm_core::job::Job;
 use klamm_wire::Extent;
@@ -32,7 +34,9 @@ use crate::platform::{FileIo as _, Lock, Platform};
 use crate::pump::Arrival;
 use executor::{Behind, Executor, SyncTargets};
 use lanes::Lanes;
+pub use overlay::JournalOverlay;
 use ready::Ready;
+pub(crate) use storage::Storage;
 
 /// The way to the disk. Cheap to clone; the threads end when it is closed.
 pub struct Disk<P: Platform> {
@@ -163,6 +167,14 @@ impl<P: Platform> Disk<P> {
             self.shared.ready.notify_one();
         }
         Submitted::Later
+    }
+
+    /// Performs a write at once; `None` if earlier operations of its lane have not completed.
+    fn write_inline(&self, op: &DiskOp) -> Option<Result<DiskDone, DiskError>> {
+        let is_idle = self.shared.lock().lanes.is_idle(&op.owner.lane());
+        let result = is_idle.then(|| self.shared.executor.perform(op))?;
+        self.write_back();
+        Some(result)
     }
 
     /// The answer of an operation that was left for later has been taken in: the next one of its lane may start.
@@ -300,7 +312,11 @@ impl<P: Platform> Disk<P> {
             self.shared.meters.synced(since.elapsed());
             answer
         } else {
+            let since = Instant::now();
             let answer = self.shared.executor.perform(&op);
+            if matches!(op.owner, Owner::Journal(_, JournalOp::Commit)) {
+                self.shared.meters.synced(since.elapsed());
+            }
             self.write_back();
             answer
         };

@@ -43,6 +43,8 @@ pub(super) struct Reading {
     pub(super) queued: usize,
     pub(super) process: Option<Process>,
     pub(super) syncs: Histogram,
+    /// How long the logic has been busy.
+    pub(super) logic_seconds: f64,
     pub(super) connections: Vec<(Str, u64)>,
     pub(super) events: [u64; EVENTS.len()],
     /// Requests, responses, bytes sent and bytes received of the quorum.
@@ -150,6 +152,7 @@ pub(super) async fn collect<P: Platform>(
         queued,
         process: None,
         syncs: meters.syncs(),
+        logic_seconds: meters.logic_time().as_secs_f64(),
         connections: meters.connections(),
         events: meters.events(),
         quorum_channel: counts.map(|count| count.load(std::sync::atomic::Ordering::Relaxed)),

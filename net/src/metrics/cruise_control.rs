@@ -57,9 +57,9 @@ pub(super) fn write(text: &mut Text, reading: &Reading, recent: &Recent, names: 
     for (partition, labels) in reading.partitions.iter().zip(names) {
         sizes.count(labels, partition.size_bytes);
     }
-    if let Some(process) = &reading.process {
+    if reading.process.is_some() {
         let help = "Fraction of time that the request thread is idle, from 0 to 1.";
-        let idle = recent.idle(|sample| sample.busy.0, process.logic.1);
+        let idle = recent.idle(|sample| sample.busy.0, 1);
         text.family("kafka_server_KafkaRequestHandlerPool_OneMinuteRate", Gauge, help)
             .add(&Labels::new(&[("name", &"RequestHandlerAvgIdlePercent")]), idle);
     }

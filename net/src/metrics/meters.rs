@@ -16,6 +16,8 @@ use crate::recent_events::RecentEvents;
 pub(crate) struct Meters {
     /// How long syncs took.
     syncs: Mutex<Histogram>,
+    /// Nanoseconds that the logic has been busy.
+    logic_nanos: AtomicU64,
     /// Open connections, by the name of their listener.
     connections: Mutex<Vec<(Str, Arc<AtomicU64>)>>,
     /// What this node has asked other nodes of the quorum.
@@ -84,6 +86,16 @@ impl Meters {
     /// How often each of [`EVENTS`] has happened, in their order.
     pub(crate) fn events(&self) -> [u64; EVENTS.len()] {
         std::array::from_fn(|place| self.events[place].load(Ordering::Relaxed))
+    }
+
+    /// The logic has handled a batch of inputs in so many nanoseconds.
+    pub(crate) fn worked(&self, nanos: u64) {
+        self.logic_nanos.fetch_add(nanos, Ordering::Relaxed);
+    }
+
+    /// How long the logic has been busy.
+    pub(crate) fn logic_time(&self) -> Duration {
+        Duration::from_nanos(self.logic_nanos.load(Ordering::Relaxed))
     }
 
     /// A sync has ended.

@@ -18,9 +18,7 @@ pub(super) struct Process {
     pub(super) open_files_max: Option<u64>,
     /// What has really been read from disks and written to them, in bytes.
     pub(super) disk: Option<(u64, u64)>,
-    /// Processor time of the threads that run logic, in seconds, and how many there are.
-    pub(super) logic: (f64, usize),
-    /// The same of those that read requests and write answers.
+    /// CPU time of the threads that serve connections and run the logic, in seconds, and their number.
     pub(super) network: (f64, usize),
 }
 
@@ -49,13 +47,10 @@ impl Process {
             let Some(Stat { name, cpu_seconds, .. }) = stat.as_deref().and_then(Stat::parse) else {
                 continue;
             };
-            let kind = match name {
-                "klamm-logic" => &mut process.logic,
-                name if name.starts_with("tokio-") => &mut process.network,
-                _ => continue,
-            };
-            kind.0 += cpu_seconds;
-            kind.1 += 1;
+            if name.starts_with("tokio-") {
+                process.network.0 += cpu_seconds;
+                process.network.1 += 1;
+            }
         }
         Some(process)
     }

@@ -24,7 +24,7 @@ pub(super) struct Sample {
     pub(super) commits: Histogram,
     /// Of the metadata log.
     pub(super) log_end_offset: i64,
-    /// Processor time of logic and of the network, in seconds.
+    /// Seconds that the logic has been busy, and CPU seconds of the network threads.
     pub(super) busy: (f64, f64),
 }
 
@@ -141,7 +141,7 @@ impl Memory {
             syncs: reading.syncs.clone(),
             commits: reading.node.commits.clone(),
             log_end_offset: reading.node.quorum.log_end_offset,
-            busy: process.map_or((0.0, 0.0), |process| (process.logic.0, process.network.0)),
+            busy: (reading.logic_seconds, process.map_or(0.0, |process| process.network.0)),
         }
     }
 }

@@ -334,7 +334,7 @@ fn machine(text: &mut Text, reading: &Reading, recent: &Recent) {
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
         Gauge,
         "Fraction of time that the single request thread is idle, from 0 to 1.",
-        recent.idle(|sample| sample.busy.0, process.logic.1),
+        recent.idle(|sample| sample.busy.0, 1),
     );
     if let Some((read, written)) = process.disk {
         let name = "kafka_server_kafkaserver_linux_disk_read_bytes";

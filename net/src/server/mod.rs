@@ -202,6 +202,8 @@ impl<P: Platform> Bound<P> {
         let (life, _) = watch::channel(Life::Wanted);
         let disk =
             Disk::sharing(platform.files(), config.log_dirs.clone(), &config.limits, memory, meters.clone());
+        // Not the node's seed, whose draws clients can see, and different at each start even if that seed is fixed.
+        let disk = (disk, config.seed.rotate_left(32) ^ platform.now().wall_ms.cast_unsigned());
         let around = (locks, meters.clone());
         let threads = threads::start(&platform, machine, disk, &config.limits, around, &life, at_others)?;
         let (accepting, stopped) = watch::channel(());

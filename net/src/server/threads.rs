@@ -28,7 +28,7 @@ pub(super) struct Threads {
 pub(super) fn start<P: Platform, M: StateMachine>(
     platform: &P,
     machine: M,
-    disk: Disk<P>,
+    (disk, seed): (Disk<P>, u64),
     limits: &Limits,
     (locks, meters): (Vec<<P::Files as Files>::Lock>, Arc<Meters>),
     life: &watch::Sender<Life>,
@@ -57,6 +57,7 @@ pub(super) fn start<P: Platform, M: StateMachine>(
         life.subscribe(),
         on_event,
     )
+    .with_journal(limits.journal, seed)
     .with_logins(logins)
     .reaching(tls)
     .metered_by(meters);

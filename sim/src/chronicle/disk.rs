@@ -19,6 +19,7 @@ pub(super) fn operation(owner: &Owner) -> (&'static str, Option<TopicIdPartition
         Owner::Move(partition, MoveOp::Finish) => ("finish-copy", Some(*partition), None),
         Owner::Move(partition, MoveOp::Remove) => ("remove-copy", Some(*partition), None),
         Owner::Scrub(partition) => ("scrub", Some(*partition), None),
+        Owner::Journal(..) => ("journal", None, None),
     }
 }
 

@@ -6,9 +6,12 @@
 
 mod fault;
 mod file;
+mod journaled;
 mod rest;
 mod tree;
 
+#[cfg(test)]
+mod journal_tests;
 #[cfg(test)]
 mod tests;
 
@@ -84,6 +87,8 @@ pub struct Disk {
     astray: Vec<Bytes>,
     /// For each file that random damage has hit: its directory, if it is below a log directory.
     damaged: Vec<Option<klamm_wire::Str>>,
+    journaled: Option<Box<journaled::Journaled>>,
+    replayed_bytes: u64,
 }
 
 impl Disk {
@@ -104,6 +109,8 @@ impl Disk {
             damaged: Vec::new(),
             counters: DiskCounters::default(),
             sweep_at: 256,
+            journaled: None,
+            replayed_bytes: 0,
         }
     }
 
@@ -136,11 +143,13 @@ impl Disk {
 
     /// How many operations wait or are under way.
     pub fn backlog(&self) -> usize {
-        self.lanes.values().map(|lane| lane.waiting.len() + lane.under_way as usize).sum()
+        let journaled = self.journaled.as_ref().map_or(0, |journaled| journaled.backlog());
+        journaled
+            + self.lanes.values().map(|lane| lane.waiting.len() + lane.under_way as usize).sum::<usize>()
     }
 
-    /// Takes an operation.
-    pub fn submit(&mut self, now: Time, op: DiskOp, due: &mut Due) {
+    /// Takes an operation of the node or of its journal.
+    fn submit_to_device(&mut self, now: Time, op: DiskOp, due: &mut Due) {
         assert!(!op.steps.is_empty(), "an operation has steps: {op:?}");
         let lane = op.owner.lane();
         self.lanes.entry(lane).or_default().waiting.push_back(op);
@@ -205,7 +214,7 @@ impl Disk {
     }
 
     /// A step's time is over: it has its effect. Returns the answer if that was the operation's last.
-    pub fn finish_step(&mut self, now: Time, token: StepToken, due: &mut Due) -> Option<Completion> {
+    fn finish_device_step(&mut self, now: Time, token: StepToken, due: &mut Due) -> Option<Completion> {
         if token.life != self.life {
             return None;
         }
@@ -366,6 +375,7 @@ impl Disk {
         self.running.clear();
         self.free.clear();
         self.lanes.clear();
+        self.journaled.iter_mut().for_each(|journaled| journaled.crash());
         self.life += 1;
     }
 

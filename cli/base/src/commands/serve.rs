@@ -26,6 +26,7 @@ use klamm_core::config::{
 };
 use klamm_core::edge::Address;
 use klamm_core::event::Reason;
+use klamm_core::journal::JournalConfig;
 use klamm_net::cluster::{ClusterConfig, Layout};
 use klamm_net::pages::Pages;
 use klamm_net::{Ended, Limits, Server, ServerConfig, StartError, TokioPlatform};
@@ -293,7 +294,7 @@ impl Serve {
     }
 }
 
-/// The threads of connections. One that is the only one runs the logic of a single node, too: nothing has to be woken then.
+/// The threads that serve connections and run the logic of the nodes.
 fn runtime(driver: &DriverSettings, nodes: Option<u16>) -> std::io::Result<tokio::runtime::Runtime> {
     let mut builder = match driver.network_threads {
         Some(1) if nodes.is_none() => tokio::runtime::Builder::new_current_thread(),
@@ -324,6 +325,7 @@ fn limits(driver: &DriverSettings, nodes: usize) -> Limits {
         disk_threads: driver.io_threads.map_or(default.disk_threads, usize::from),
         connections: connections.min(possible),
         request_bytes: request_bytes / nodes as u64,
+        journal: driver.journal_bytes.map_or(default.journal, JournalConfig::new),
         ..default
     }
 }

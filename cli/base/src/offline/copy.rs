@@ -3,12 +3,13 @@
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use indicatif::ProgressBar;
 use klamm_core::log::inspect::FileKind;
 use klamm_core::recovery::{SegmentScan, SegmentScanner};
+use klamm_net::disk::JournalOverlay;
 use klamm_net::platform::{Files as _, StdFiles};
 use ring::digest::{Context as Digest, SHA256};
 
@@ -122,18 +123,38 @@ pub(crate) struct Streamer {
     stop: StopRequest,
     progress: ProgressBar,
     buffer: Vec<u8>,
+    journals: JournalOverlay,
 }
 
 impl Streamer {
     /// From now on, a signal makes the current file fail instead of ending the process.
     pub(crate) fn new(context: &Context, total: u64) -> Self {
         let progress = progress_bar(context, Some(total), "{bar:30} {bytes} of {total_bytes}, {eta} left");
-        Self { stop: StopRequest::without_deadline(), progress, buffer: vec![0; CHUNK] }
+        Self {
+            stop: StopRequest::without_deadline(),
+            progress,
+            buffer: vec![0; CHUNK],
+            journals: JournalOverlay::default(),
+        }
     }
 
     /// For small files: signals keep their default action.
     pub(crate) fn quiet() -> Self {
-        Self { stop: StopRequest::default(), progress: ProgressBar::hidden(), buffer: vec![0; CHUNK] }
+        Self {
+            stop: StopRequest::default(),
+            progress: ProgressBar::hidden(),
+            buffer: vec![0; CHUNK],
+            journals: JournalOverlay::default(),
+        }
+    }
+
+    /// From now on, the segments of these log directories are read with the records that only their journals have.
+    pub(crate) fn read_journals(&mut self, directories: &[PathBuf]) -> Outcome {
+        self.journals = JournalOverlay::default();
+        let mut existing = directories.iter().filter(|directory| directory.is_dir());
+        existing.try_for_each(|directory| {
+            self.journals.read(directory).map_err(cannot("read the journal in", directory))
+        })
     }
 
     /// Fails if a signal has arrived.
@@ -152,7 +173,8 @@ impl Streamer {
         let (mut digest, mut size) = (Digest::new(&SHA256), 0);
         loop {
             self.check_signals()?;
-            let chunk = match input.read(&mut self.buffer) {
+            let read = input.read(&mut self.buffer);
+            let chunk = match read.map(|length| self.journals.apply(source, size, &mut self.buffer, length)) {
                 Ok(0) => break,
                 Ok(length) => &self.buffer[..length],
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,

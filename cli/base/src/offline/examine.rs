@@ -39,6 +39,7 @@ pub(crate) fn entries(directory: &Path) -> Result<Vec<(String, PathBuf)>, Failur
 pub(crate) fn examine(target: &Target, scans: &Scans) -> Result<NodeState, Failure> {
     let mut state = NodeState { broker_epoch: -1, ..target.state.clone() };
     let (mut streamer, mut broker_epochs) = (Streamer::quiet(), Vec::new());
+    streamer.read_journals(&target.directories)?;
     for (index, directory) in target.directories.iter().enumerate() {
         let Some(cluster_id) = identify(&mut state, directory)? else { continue };
         let read = |name: &str| fs::read(directory.join(name)).unwrap_or_default();

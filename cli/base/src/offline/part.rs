@@ -323,7 +323,10 @@ fn list(target: &Target, contents: Contents) -> Result<Listing, Failure> {
     for (index, directory) in target.directories.iter().enumerate().filter(|(_, it)| is_formatted(it)) {
         for (name, path) in entries(directory)? {
             if files::partition_of(&name).is_none() || !path.is_dir() {
-                if contents == Contents::Backup || index == 0 {
+                // The copies of the segments include what the journal has.
+                if (contents == Contents::Backup || index == 0)
+                    && !klamm_core::journal::FILES.contains(&&*name)
+                {
                     listing.add(Some(index), name, path)?;
                 }
             } else if is_wanted(index, &name) {
@@ -350,6 +353,7 @@ fn write_part(
     let (owner, created_ms) = (Owner::default(), now_ms());
     let (mut files, mut scans, mut directories) = (Vec::new(), Scans::new(), BTreeSet::new());
     owner.create_directory(path)?;
+    streamer.read_journals(&target.directories)?;
     for (entry, source) in listing.files {
         let copy = path.join(entry.path());
         let parent = copy.parent().expect("it is below the part");
