@@ -14,9 +14,7 @@ use klamm_wire::Str;
 #[cfg(feature = "gssapi")]
 use system::{Negotiation, try_keytab, use_keytab};
 
-/// What to do about a program without Kerberos.
-pub const NOT_BUILT: &str = "this binary has no GSSAPI support: build it with `--features gssapi`, which needs MIT \
-     Kerberos";
+pub use klamm_net_client::tickets::NOT_BUILT;
 
 /// A listener wants what this build has not.
 ///

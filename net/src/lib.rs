@@ -13,15 +13,10 @@
 //!
 //! **Invariant:** the server names no runtime: it is generic over [`platform::Platform`].
 
-pub mod bearer;
 pub mod broker;
-pub mod client;
 pub mod cluster;
 mod connection;
 pub mod disk;
-pub mod frames;
-pub mod http;
-pub mod java;
 pub mod kerberos;
 pub mod limits;
 mod log_fields;
@@ -33,19 +28,17 @@ mod metrics;
 mod observe;
 pub mod pages;
 mod peers;
-pub mod platform;
 pub mod pump;
 mod recent_events;
 mod replies;
-mod said;
 pub mod server;
 mod state_log;
-pub mod tickets;
 pub mod tls;
 pub mod tokens;
-pub mod untrusted;
 mod web;
 
+use klamm_net_client::said;
+pub use klamm_net_client::{bearer, client, frames, http, java, platform, tickets, untrusted};
 pub use limits::Limits;
 pub use platform::{Platform, TokioPlatform};
 pub use pump::Ended;

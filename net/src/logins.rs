@@ -7,19 +7,13 @@ use std::{fmt, io};
 
 use klamm_core::Rng;
 use klamm_core::config::{Config, SaslConfig};
-use klamm_core::edge::{self, Address, Channel, ListenerKind, PeerRequest};
-use klamm_core::security::sasl::{
-    AUTHENTICATE_VERSION, Credentials, HANDSHAKE_VERSION, Login, Next, SaltedPasswords, draw_nonce,
-    renew_after_ms,
-};
+use klamm_core::edge::{Address, Channel, ListenerKind};
+use klamm_core::security::sasl::{Credentials, Login, Next, SaltedPasswords, draw_nonce, renew_after_ms};
 use klamm_core::time::Timestamp;
-use klamm_wire::ApiKey;
-use klamm_wire::frame::RequestHeader;
-use klamm_wire::messages::{Request, Response};
+use klamm_net_client::sasl::ask;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::bearer::Bearer;
-use crate::connection::write_all;
 use crate::frames::FrameReader;
 use crate::kerberos::Kerberos;
 use crate::platform::Platform;
@@ -150,30 +144,6 @@ impl Logins {
             let (node, address) = (at.0.node, &at.1);
             let what = "cannot authenticate to another node (logged once a minute)";
             tracing::error!(node, %address, user, %reason, before, "{what}");
-        }
-    }
-}
-
-/// One request of a login, and its answer.
-pub(crate) async fn ask(
-    request: Request,
-    reader: &mut (impl AsyncRead + Unpin),
-    writer: &mut (impl AsyncWrite + Unpin),
-    frames: &mut FrameReader,
-) -> io::Result<Response> {
-    let api_key = request.api_key();
-    let api_version = if api_key == ApiKey::SaslHandshake { HANDSHAKE_VERSION } else { AUTHENTICATE_VERSION };
-    let header = RequestHeader { api_key, api_version, correlation_id: 0, client_id: None };
-    let request = PeerRequest { header: header.clone(), body: request };
-    write_all(writer, edge::encode_peer_request(&request).into_vec()).await?;
-    let wrong = |what: String| io::Error::new(io::ErrorKind::InvalidData, what);
-    loop {
-        if let Some(frame) = frames.take().map_err(|error| wrong(error.to_string()))? {
-            return edge::parse_answer(frame, &header)
-                .map_err(|error| wrong(crate::log_fields::invalid_response(api_key, &error)));
-        }
-        if frames.fill(reader).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
 }

@@ -1,22 +1,17 @@
 //! Verification of token signatures on a broker, and the checks of the OAuth settings before it starts.
 
-pub(crate) mod resources;
-mod store;
-mod verify;
-
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
 
-use klamm_core::config::{ConfigError, ConfigErrorKind, SaslConfig};
+use klamm_core::config::{ConfigError, SaslConfig};
 use klamm_core::edge::ListenerKind;
 use klamm_core::security::oauth_settings::{AUDIENCE, ISSUER, JWKS_URL};
 use klamm_core::security::tokens::{Signed, TokenRules};
+use klamm_net_client::tokens::KeyStore;
 use klamm_wire::Str;
 
 use crate::bearer::Bearer;
 use crate::platform::Platform;
-use store::KeyStore;
 
 /// The issuers' keys, by listener. Listeners with the same source share them.
 #[derive(Debug, Default)]
@@ -42,8 +37,7 @@ impl Tokens {
         signed: Signed,
     ) -> Result<(), &'static str> {
         let store = self.0.get(listener).ok_or("the listener has no sasl.oauthbearer.jwks.endpoint.url")?;
-        let keys = store.keys_for(platform, &signed).await?;
-        platform.compute(move || verify::verify(&keys, &signed)).await
+        store.verify(platform, signed).await
     }
 }
 
@@ -112,30 +106,9 @@ pub async fn preflight<P: Platform>(platform: &P, config: &SaslConfig) -> Result
 /// As for [`preflight`].
 pub fn preflight_blocking(config: &SaslConfig) -> Result<(), ConfigError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| wrong(JWKS_URL, format!("cannot be checked: {error}")))?;
+    let runtime =
+        runtime.map_err(|error| ConfigError::value(JWKS_URL, format!("cannot be checked: {error}")))?;
     let checked = runtime.block_on(async { preflight(&crate::TokioPlatform::current(), config).await });
     runtime.shutdown_background();
     checked.map(drop)
-}
-
-/// Validates a client's own token, with freshly loaded keys.
-pub(crate) async fn validate<P: Platform>(
-    platform: &P,
-    rules: &TokenRules,
-    token: &str,
-) -> Result<(), ConfigError> {
-    let invalid =
-        |reason| wrong(JWKS_URL, format!("is set, so the client validates its own token, and {reason}"));
-    let claims = rules.check(platform.now().wall_ms, token).map_err(invalid)?;
-    let (Some(source), Some(signed)) = (&rules.keys, claims.signed) else { return Ok(()) };
-    let keys = KeyStore::new(source, rules.key_backoff).load(platform).await?;
-    platform.compute(move || verify::verify(&keys, &signed)).await.map_err(invalid)
-}
-
-pub(crate) fn wrong(key: &str, reason: impl Into<String>) -> ConfigError {
-    ConfigError { key: key.into(), kind: ConfigErrorKind::Value, reason: reason.into() }
-}
-
-pub(crate) fn as_io_error(error: ConfigError) -> io::Error {
-    io::Error::other(format!("{}: {}", error.key, error.reason))
 }

@@ -1,67 +1,24 @@
-//! The tokens that clients log in with by OAUTHBEARER.
+//! OAUTHBEARER tokens of clients: see [`tokens`].
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use klamm_core::config::ConfigError;
 use klamm_core::security::jaas::LoginModule;
-use klamm_core::security::token_options::TokenOptions;
-use klamm_core::security::token_source::TokenSource;
-use klamm_net::TokioPlatform;
 use klamm_net::bearer::Bearer;
+use klamm_net_client::config::tokens;
 use klamm_wire::{Secret, Str};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::Failure;
+use crate::settings::{failure, forward};
 
-fn failed(why: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Failure, "cannot get an OAuth token", why)
-}
+/// The tokens of one client's settings.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tokens(tokens::Tokens);
 
-/// Those of one client's settings, for everything that a command does with them.
-#[derive(Clone, Debug, Default)]
-pub struct Tokens(Arc<OnceLock<Arc<Bearer>>>);
+forward!(Tokens => tokens::Tokens {
+    fn bearer(get: impl Fn(&str) -> Option<Str>, module: Option<&LoginModule>) -> Arc<Bearer>;
+});
 
-/// Settings are the same, whatever was fetched with them.
-impl PartialEq for Tokens {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for Tokens {}
-
-impl Tokens {
-    /// Where they come from: as `get` and the JAAS text say when it is asked for the first time.
-    ///
-    /// # Errors
-    /// A setting is missing or wrong.
-    pub fn bearer(
-        &self,
-        get: impl Fn(&str) -> Option<Str>,
-        module: Option<&LoginModule>,
-    ) -> Result<Arc<Bearer>, Failure> {
-        if let Some(bearer) = self.0.get() {
-            return Ok(Arc::clone(bearer));
-        }
-        let wrong = |error: ConfigError| Failure::new(Exit::Usage, "authentication failed", error);
-        let source = TokenSource::read(&get, module).map_err(wrong)?;
-        let options = TokenOptions::read_for_client(&get, module).map_err(wrong)?;
-        Ok(Arc::clone(self.0.get_or_init(|| Arc::new(Bearer::with_options(source, options)))))
-    }
-}
-
-/// The token to begin with. Newer ones are told to the client while it runs.
-///
-/// # Errors
-/// It cannot be had; the sentence names the key to change, and no secret.
+/// As [`tokens::fetch`].
 pub fn fetch(bearer: &Bearer) -> Result<Secret, Failure> {
-    let fetch = || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let token = runtime.block_on(async { bearer.token(&TokioPlatform::current()).await });
-        // A name lookup that has timed out may still be running.
-        runtime.shutdown_background();
-        token
-    };
-    // On a thread of its own: whoever asks may be a task, which must not wait.
-    let fetched = std::thread::scope(|scope| scope.spawn(fetch).join());
-    fetched.expect("it does not panic").map_err(failed)
+    tokens::fetch(bearer).map_err(failure)
 }

@@ -8,10 +8,13 @@ extern crate alloc;
 #[cfg(feature = "flaws")]
 extern crate std;
 
+pub mod config;
 pub mod epochs;
+pub mod files;
 pub mod flaw;
 pub mod operations;
 pub mod probe;
+pub mod properties;
 pub mod quota;
 pub mod rng;
 pub mod security;

@@ -8,6 +8,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub use klamm_common::config::security_keys::is_security_key;
+use klamm_common::config::security_keys::{CASE_SENSITIVE, intended};
 use klamm_wire::Str;
 
 use super::key::ConfigError;
@@ -23,120 +25,10 @@ const REAUTH: &str = "connections.max.reauth.ms";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const LISTENER: &str = "listener.name.";
 
-/// Security keys that are read in lower case only.
-const CASE_SENSITIVE: [&str; 9] = [
-    "advertised.listeners",
-    "controller.listener.names",
-    "inter.broker.listener.name",
-    MAP,
-    "listeners",
-    "sasl.mechanism.controller.protocol",
-    "sasl.mechanism.inter.broker.protocol",
-    "security.inter.broker.protocol",
-    "security.protocol",
-];
-
-/// Further keys whose misspellings are recognised.
-const IMPORTANT: [&str; 10] = [
-    "allow.everyone.if.no.acl.found",
-    "authorizer.class.name",
-    REAUTH,
-    "delegation.token.secret.key",
-    "principal.builder.class",
-    ENABLED,
-    JAAS,
-    CLIENT_AUTH,
-    "ssl.truststore.location",
-    "super.users",
-];
-
-/// Parts of a key that make it a security setting.
-const WORDS: [&str; 25] = [
-    "acl",
-    "acls",
-    "auth",
-    "authentication",
-    "authoriser",
-    "authorization",
-    "authorizer",
-    "delegation",
-    "jaas",
-    "kerberos",
-    "keystore",
-    "keytab",
-    "ldap",
-    "mtls",
-    "oauth",
-    "oauthbearer",
-    "principal",
-    "reauth",
-    "sasl",
-    "scram",
-    "security",
-    "ssl",
-    "superusers",
-    "tls",
-    "truststore",
-];
-
-/// Parts of keys that configure something beside the broker, which has security settings of its own.
-const OTHER_COMPONENTS: [&str; 12] = [
-    "admin",
-    "balancer",
-    "consumer",
-    "exporter",
-    "jmx",
-    "license",
-    "producer",
-    "registry",
-    "reporter",
-    "rest",
-    "rlmm",
-    "zookeeper",
-];
-
 /// Whether a key is one of the security settings of Kafka's brokers, or another one that has no field in [`Config`].
 #[must_use]
 pub fn is_broker_key(key: &str) -> bool {
     known_key(key).is_some()
-}
-
-/// Whether a key is a security setting, or looks like a misspelt one.
-#[must_use]
-pub fn is_security_key(key: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    let has = |words: &[&str]| key.split(['.', '_', '-']).any(|part| words.contains(&part));
-    // Anything else is a piece of a broken value, and may be a secret.
-    let is_name = key.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character));
-    let is_own = ["klamm.console.", "klamm.http."].iter().any(|prefix| key.starts_with(prefix));
-    let is_foreign = has(&OTHER_COMPONENTS) && !key.starts_with(LISTENER);
-    let of_listener =
-        key.strip_prefix(LISTENER).and_then(|rest| rest.split_once('.')).map_or(&*key, |(_, key)| key);
-    is_name
-        && !key.starts_with("user_")
-        && (is_own || has(&WORDS) && !is_foreign || intended(of_listener).is_some())
-}
-
-/// The key that is at most two typing errors away.
-fn intended(key: &str) -> Option<&'static str> {
-    let key = key.to_ascii_lowercase().replace(['_', '-'], ".");
-    let mut candidates = CASE_SENSITIVE.into_iter().chain(IMPORTANT);
-    candidates
-        .find(|known| key.len().abs_diff(known.len()) <= 2 && distance(key.as_bytes(), known.as_bytes()) <= 2)
-}
-
-/// The Levenshtein distance.
-fn distance(one: &[u8], other: &[u8]) -> usize {
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (index, byte) in one.iter().enumerate() {
-        let mut diagonal = core::mem::replace(&mut row[0], index + 1);
-        for column in 0..other.len() {
-            let best =
-                (diagonal + usize::from(*byte != other[column])).min(row[column].min(row[column + 1]) + 1);
-            diagonal = core::mem::replace(&mut row[column + 1], best);
-        }
-    }
-    row[other.len()]
 }
 
 enum Verdict {

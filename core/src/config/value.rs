@@ -121,14 +121,7 @@ impl Check {
     }
 }
 
-/// `true` or `false` in any letter case, with white space around it; nothing else is a truth value.
-///
-/// Kafka: `ConfigDef.parseType`.
-pub fn parse_boolean(text: &str) -> Option<bool> {
-    let text = text.trim();
-    let is = |word| text.eq_ignore_ascii_case(word);
-    (is("true") || is("false")).then(|| is("true"))
-}
+pub use klamm_common::config::parse_boolean;
 
 /// Reads `text` as a value of type `kind`, without looking at ranges.
 pub(crate) fn parse(kind: Kind, text: &str) -> Result<Value, String> {

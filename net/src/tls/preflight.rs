@@ -5,8 +5,7 @@
 use klamm_core::config::{Config, ConfigError, Settings};
 use klamm_wire::Str;
 
-use super::listener::Opened;
-use super::wrong;
+use super::ListenerTls;
 
 /// The result of [`preflight`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,7 +31,7 @@ pub fn preflight(settings: &Settings) -> Preflight {
         }
     };
     for (name, tls) in &settings.tls {
-        let opened = match Opened::open(tls) {
+        let opened = match ListenerTls::open(tls) {
             Ok(opened) => opened,
             Err(error) => {
                 report(true, error);
@@ -50,14 +49,14 @@ pub fn preflight(settings: &Settings) -> Preflight {
                 continue;
             };
         let refused = |reason: String| {
-            wrong(
+            ConfigError::value(
                 &keystore.keys.location,
                 format!("other nodes would reject this node on listener {name}: {reason}"),
             )
         };
-        if let Err(reason) = opened.handshake(&opened, None) {
+        if let Err(reason) = opened.handshake_with_itself(None) {
             report(has_peers, refused(reason));
-        } else if let Some(Err(reason)) = host.map(|host| opened.handshake(&opened, Some(&host))) {
+        } else if let Some(Err(reason)) = host.map(|host| opened.handshake_with_itself(Some(&host))) {
             // The only broker of a cluster is never connected to by name.
             report(has_peers && config.roles.controller, refused(reason));
         }

@@ -1,10 +1,18 @@
 //! Who clients are, and what they may do.
 
 pub mod acl;
+pub mod assertion;
+mod claims;
 pub mod delegation;
 pub mod jaas;
+mod jose;
+pub mod jwks;
+pub mod oauth_settings;
 mod principal;
 pub mod sasl;
+pub mod ticket_source;
+pub mod token_options;
+pub mod token_source;
 pub mod tokens;
 
 pub use principal::Principal;
