@@ -25,6 +25,7 @@ pub mod properties;
 pub mod record_json;
 pub mod render;
 pub mod secrets;
+mod settings;
 pub mod sharing;
 pub mod stopping;
 pub mod text;
