@@ -1,5 +1,11 @@
 //! Clients as state machines: [`producer::Producer`], [`consumer::Consumer`], [`share::ShareConsumer`], [`admin::Admin`], and
 //! [`pipeline::Pipeline`], which is one of each of the first two and processes every record exactly once.
+//! [`group::GroupMember`] and [`group::streams::StreamsMember`] are group members that do not consume, and
+//! [`reader::TopicReader`] loads and follows a compacted topic.
+//!
+//! The commands, outcomes and configurations of producer, consumer and pipeline are exhaustive, and never change. Newer
+//! features are in [`producer::ExtendedProducer`], [`consumer::ExtendedConsumer`] and [`pipeline::ExtendedPipeline`]: the same
+//! machines with non-exhaustive commands and outcomes.
 //!
 //! All of them stand behind one boundary, [`ClientMachine`]: what happens to a client is a [`ClientInput`], what it
 //! wants done is a [`ClientEffect`]. A driver owns sockets (or a simulated network) and the clock; the command
@@ -25,14 +31,18 @@ mod backoff;
 pub mod cluster;
 pub mod consumer;
 pub mod error;
+pub mod flaw;
 #[cfg(test)]
 #[path = "../../src/testing/for_all.rs"]
 mod for_all;
 pub mod frames;
+pub mod group;
+pub mod metrics;
 pub mod operations;
 pub mod partitioner;
 pub mod pipeline;
 pub mod producer;
+pub mod reader;
 pub mod share;
 
 use core::fmt;
@@ -142,6 +152,38 @@ pub enum ClientEffect<O> {
     Refused(NodeRef, LoginError),
     /// Tell the owner.
     Outcome(O),
+}
+
+impl<C> ClientInput<C> {
+    /// The same input for a machine with other commands.
+    pub fn map<D>(self, convert: impl FnOnce(C) -> D) -> ClientInput<D> {
+        match self {
+            Self::Connected(node) => ClientInput::Connected(node),
+            Self::Disconnected(node) => ClientInput::Disconnected(node),
+            Self::Response(node, id, body) => ClientInput::Response(node, id, body),
+            Self::Token(token) => ClientInput::Token(token),
+            Self::Command(command) => ClientInput::Command(convert(command)),
+            Self::Wake => ClientInput::Wake,
+        }
+    }
+}
+
+impl<O> ClientEffect<O> {
+    /// The same effect for a machine with other outcomes; `None` for an outcome that `convert` drops.
+    pub fn filter_map<P>(self, convert: impl FnOnce(O) -> Option<P>) -> Option<ClientEffect<P>> {
+        Some(match self {
+            Self::Connect(node) => ClientEffect::Connect(node),
+            Self::Send(node, request) => ClientEffect::Send(node, request),
+            Self::Disconnect(node) => ClientEffect::Disconnect(node),
+            Self::Refused(node, why) => ClientEffect::Refused(node, why),
+            Self::Outcome(outcome) => ClientEffect::Outcome(convert(outcome)?),
+        })
+    }
+}
+
+/// An outcome as an effect of the extended machine.
+fn emit<E>(outcome: impl Into<E>) -> ClientEffect<E> {
+    ClientEffect::Outcome(outcome.into())
 }
 
 /// What all client machines have in common, so that a driver is written once.

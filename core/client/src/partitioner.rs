@@ -1,10 +1,7 @@
 //! Which partition a record goes to: by key like the Java client, otherwise sticky.
 
-use klamm_wire::Str;
-
 use super::cluster::TopicMetadata;
 use klamm_common::rng::Rng;
-use klamm_common::sorted::SortedMap;
 
 /// Murmur2 as the Java client computes it, on the bytes of a key.
 ///
@@ -49,43 +46,41 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
 /// Chooses for records without a key: stays with one partition for about one batch, so that batches fill.
 ///
 /// Source: KIP-480, KIP-794. Kafka: `BuiltInPartitioner`; the adaptive part (slow brokers get less) is left out.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StickyPartitioner {
-    current: SortedMap<Str, Sticky>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Sticky {
-    partition: i32,
-    bytes: usize,
+    partition: Option<i32>,
+    /// Bytes that the partition takes before the next one is chosen.
+    room: usize,
 }
 
 impl StickyPartitioner {
-    /// The partition for a record of `bytes`; moves on after `batch_size` bytes or when the partition has lost
-    /// its leader.
-    pub(crate) fn choose(
+    /// The partition for a record of `bytes`; moves on after `batch_size` bytes. Only then is `metadata` called.
+    pub(crate) fn choose<'a>(
         &mut self,
-        topic: &Str,
-        metadata: &TopicMetadata,
+        metadata: impl FnOnce() -> &'a TopicMetadata,
         bytes: usize,
         batch_size: usize,
         rng: &mut Rng,
     ) -> i32 {
-        let stays = self.current.get(topic).copied().filter(|sticky| {
-            sticky.bytes < batch_size
-                && metadata.partitions.get(&sticky.partition).is_some_and(|p| p.leader.is_some())
+        let partition = self.partition.filter(|_| self.room > 0).unwrap_or_else(|| {
+            self.room = batch_size;
+            next_partition(metadata(), self.partition, rng)
         });
-        let chosen = match stays {
-            Some(sticky) => Sticky { bytes: sticky.bytes + bytes, ..sticky },
-            None => {
-                let previous = self.current.get(topic).map(|sticky| sticky.partition);
-                Sticky { partition: next_partition(metadata, previous, rng), bytes }
-            }
-        };
-        self.current.insert(topic.clone(), chosen);
-        chosen.partition
+        (self.partition, self.room) = (Some(partition), self.room.saturating_sub(bytes));
+        partition
+    }
+
+    /// Moves on if the partition has lost its leader.
+    pub(crate) fn on_metadata(&mut self, metadata: &TopicMetadata) {
+        let current = self.partition.and_then(|index| metadata.partitions.get(&index));
+        if current.is_none_or(|partition| partition.leader.is_none()) {
+            self.room = 0;
+        }
     }
 }
+
+/// Above this number of partitions, one is drawn before all are scanned.
+const SCANNED_PARTITIONS_MAX: usize = 16;
 
 /// Any partition with a leader other than `previous`; without a choice, any partition.
 fn next_partition(metadata: &TopicMetadata, previous: Option<i32>, rng: &mut Rng) -> i32 {
@@ -96,6 +91,12 @@ fn next_partition(metadata: &TopicMetadata, previous: Option<i32>, rng: &mut Rng
         let below = u64::try_from(count).expect("a count fits");
         usize::try_from(rng.below(below)).expect("below a usize")
     };
+    if metadata.partitions.len() > SCANNED_PARTITIONS_MAX {
+        let drawn = i32::try_from(pick(metadata.partitions.len(), rng)).expect("a partition index");
+        if Some(drawn) != previous && metadata.partitions.get(&drawn).is_some_and(|p| p.leader.is_some()) {
+            return drawn;
+        }
+    }
     match (fresh().count(), led().count()) {
         (0, 0) => {
             let nth = pick(metadata.partitions.len(), rng);

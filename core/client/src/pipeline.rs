@@ -6,22 +6,28 @@
 //! partitions by then. Its offsets name the member and generation that were handed the records: a commit in an older one
 //! is refused (KIP-447).
 
+mod extended;
+
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use klamm_wire::{ErrorCode, Str};
 
 use super::consumer::{
-    Consumer, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerOutcome, ConsumerRecord, Isolation,
+    Consumer, ConsumerAction, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerEvent, ConsumerOutcome,
+    ConsumerRecord, Isolation,
 };
+use super::group::RevocationId;
 use super::producer::{
     GroupOffsets, Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
-use super::{ClientEffect, ClientInput, ClientMachine, Lane, NodeRef};
+use super::{ClientEffect, ClientInput, ClientMachine, Lane, NodeRef, emit};
 use klamm_common::flaw::Flaw;
 use klamm_common::rng::Rng;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
+
+pub use extended::{ExtendedPipeline, PipelineAction, PipelineEvent};
 
 /// How long one poll waits; then the next one begins.
 const POLL_MS: u32 = 500;
@@ -123,6 +129,8 @@ pub enum PipelineOutcome {
 /// | starting | polling | the transactional id is ours, and what was open is decided |
 /// | polling | processing | there are records |
 /// | processing | committing, aborting | the owner says so; or something could not be written |
+/// | processing | collecting | the owner leaves the transaction open |
+/// | collecting | processing, committing, aborting | there are records; the commit is due; something failed |
 /// | committing | polling | committed |
 /// | committing | aborting | something could not be written, or the group has others by now |
 /// | aborting | polling | aborted; positions are where they were before |
@@ -133,17 +141,18 @@ enum State {
     Starting,
     Polling,
     Processing,
+    Collecting,
     Committing,
     Aborting(ErrorCode),
     Over,
 }
 
-type Effects = Vec<ClientEffect<PipelineOutcome>>;
+type Effects = Vec<ClientEffect<PipelineEvent>>;
 
 /// What one of the two machines has told.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum News {
-    Consumer(ConsumerOutcome),
+    Consumer(ConsumerEvent),
     Producer(ProducerOutcome),
 }
 
@@ -167,6 +176,11 @@ pub struct Pipeline {
     /// Consumer and producer have ended.
     closed: (bool, bool),
     news: VecDeque<News>,
+    is_extended: bool,
+    /// When the open transaction must be committed, if the owner has postponed that.
+    commit_at: Option<Timestamp>,
+    /// A revocation that waits for the end of the transaction.
+    revocation: Option<RevocationId>,
 }
 
 impl Pipeline {
@@ -174,7 +188,15 @@ impl Pipeline {
     ///
     /// # Panics
     /// If the configuration contradicts itself, see [`PipelineConfig::check`].
-    pub fn new(config: PipelineConfig, mut rng: Rng) -> Self {
+    pub fn new(config: PipelineConfig, rng: Rng) -> Self {
+        Self::with_consumer(config, rng, Consumer::new)
+    }
+
+    fn with_consumer(
+        config: PipelineConfig,
+        mut rng: Rng,
+        consumer: impl FnOnce(ConsumerConfig, Rng) -> Consumer,
+    ) -> Self {
         if let Err(reason) = config.check() {
             panic!("{reason}");
         }
@@ -183,7 +205,7 @@ impl Pipeline {
             topics: config.topics,
             records_max: config.records_max,
             forgets_to_rewind: config.producer.cluster.has_flaw(Flaw::PositionAfterAbort),
-            consumer: Consumer::new(config.consumer, rng),
+            consumer: consumer(config.consumer, rng),
             producer: Producer::new(config.producer, of_producer),
             state: State::New,
             input: InputId::default(),
@@ -193,6 +215,9 @@ impl Pipeline {
             closing: false,
             closed: (false, false),
             news: VecDeque::new(),
+            is_extended: false,
+            commit_at: None,
+            revocation: None,
         }
     }
 
@@ -201,9 +226,9 @@ impl Pipeline {
         self.consumer.assignment()
     }
 
-    fn tell_consumer(&mut self, now: Now, input: ClientInput<ConsumerCommand>, fx: &mut Effects) {
+    fn tell_consumer(&mut self, now: Now, input: ClientInput<ConsumerAction>, fx: &mut Effects) {
         let mut inner = Vec::new();
-        self.consumer.handle(now, input, &mut inner);
+        self.consumer.run(now, input, &mut inner);
         for effect in inner {
             match relay(effect, |node| node) {
                 Ok(effect) => fx.push(effect),
@@ -224,7 +249,7 @@ impl Pipeline {
     }
 
     fn consumer_command(&mut self, now: Now, command: ConsumerCommand, fx: &mut Effects) {
-        self.tell_consumer(now, ClientInput::Command(command), fx);
+        self.tell_consumer(now, ClientInput::Command(command.into()), fx);
     }
 
     fn producer_command(&mut self, now: Now, command: ProducerCommand, fx: &mut Effects) {
@@ -239,29 +264,42 @@ impl Pipeline {
                 self.written.push(None);
                 self.producer_command(now, ProducerCommand::Send(id, record), fx);
             }
-            PipelineCommand::Commit(input) if is_current(input) => match self.offsets.clone() {
-                Some(offsets) => {
-                    self.state = State::Committing;
-                    self.producer_command(now, ProducerCommand::SendOffsets(offsets), fx);
-                    self.producer_command(now, ProducerCommand::EndTransaction { commits: true }, fx);
-                }
-                None => self.abort(now, ErrorCode::UNKNOWN_MEMBER_ID, fx),
-            },
+            PipelineCommand::Commit(input) if is_current(input) => self.commit(now, fx),
             PipelineCommand::GiveBack(input) if is_current(input) => self.abort(now, ErrorCode::NONE, fx),
             // The input was aborted, which the owner has not heard yet.
             PipelineCommand::Send(..) | PipelineCommand::Commit(_) | PipelineCommand::GiveBack(_) => {}
             PipelineCommand::Close => {
                 self.closing = true;
+                if self.state == State::Collecting {
+                    self.commit(now, fx);
+                }
                 if self.state != State::Committing {
                     self.state = State::Over;
                 }
                 self.producer_command(now, ProducerCommand::Close, fx);
-                self.consumer_command(now, ConsumerCommand::Close, fx);
+                if !self.is_extended {
+                    self.consumer_command(now, ConsumerCommand::Close, fx);
+                }
             }
         }
     }
 
+    fn commit(&mut self, now: Now, fx: &mut Effects) {
+        let Some(mut offsets) = self.offsets.clone() else {
+            return self.abort(now, ErrorCode::UNKNOWN_MEMBER_ID, fx);
+        };
+        self.consumer.cancel_poll(now);
+        // An extended pipeline still owns all partitions of the transaction, also if the generation has changed.
+        if let Some(member) = self.consumer.group_metadata().filter(|_| self.is_extended) {
+            offsets = member.with_offsets(offsets.offsets);
+        }
+        self.state = State::Committing;
+        self.producer_command(now, ProducerCommand::SendOffsets(offsets), fx);
+        self.producer_command(now, ProducerCommand::EndTransaction { commits: true }, fx);
+    }
+
     fn abort(&mut self, now: Now, error: ErrorCode, fx: &mut Effects) {
+        self.consumer.cancel_poll(now);
         self.state = State::Aborting(error);
         self.producer_command(now, ProducerCommand::EndTransaction { commits: false }, fx);
     }
@@ -271,38 +309,43 @@ impl Pipeline {
             self.state = State::Over;
             return;
         }
-        self.state = State::Polling;
+        (self.state, self.commit_at) = (State::Polling, None);
+        self.confirm_revocation(now, fx);
+        self.send_poll(now, fx);
+    }
+
+    fn send_poll(&mut self, now: Now, fx: &mut Effects) {
         let poll = ConsumerCommand::Poll { max_records: self.records_max, timeout_ms: POLL_MS };
         self.consumer_command(now, poll, fx);
     }
 
     fn on_consumer(&mut self, now: Now, outcome: ConsumerOutcome, fx: &mut Effects) {
         match outcome {
-            ConsumerOutcome::Polled(records) if self.state == State::Polling => {
+            ConsumerOutcome::Polled(records) if matches!(self.state, State::Polling | State::Collecting) => {
                 if records.is_empty() {
-                    return self.poll(now, fx);
+                    return self.send_poll(now, fx);
                 }
                 // Whose they are is told by the generation they were handed out in, not by that of the commit.
                 self.offsets = self.consumer.group_offsets();
-                self.first_record += self.written.len() as u64;
-                self.written.clear();
                 self.input.0 += 1;
-                self.state = State::Processing;
-                self.producer_command(now, ProducerCommand::BeginTransaction, fx);
-                fx.push(ClientEffect::Outcome(PipelineOutcome::Input(self.input, records)));
+                if core::mem::replace(&mut self.state, State::Processing) == State::Polling {
+                    self.first_record += self.written.len() as u64;
+                    self.written.clear();
+                    self.producer_command(now, ProducerCommand::BeginTransaction, fx);
+                }
+                fx.push(emit(PipelineOutcome::Input(self.input, records)));
             }
             ConsumerOutcome::Error(error) => {
-                fx.push(ClientEffect::Outcome(PipelineOutcome::Error(error)));
+                fx.push(emit(PipelineOutcome::Error(error)));
             }
             ConsumerOutcome::Closed => {
                 self.closed.0 = true;
                 self.maybe_close(fx);
             }
-            ConsumerOutcome::Polled(_)
-            | ConsumerOutcome::Assigned(_)
-            | ConsumerOutcome::Revoked(_)
-            | ConsumerOutcome::Lost(_)
-            | ConsumerOutcome::Committed { .. } => {}
+            ConsumerOutcome::Assigned(partitions) => fx.push(emit(PipelineEvent::Assigned(partitions))),
+            ConsumerOutcome::Revoked(partitions) => fx.push(emit(PipelineEvent::Revoked(partitions))),
+            ConsumerOutcome::Lost(partitions) => self.on_lost(now, partitions, fx),
+            ConsumerOutcome::Polled(_) | ConsumerOutcome::Committed { .. } => {}
         }
     }
 
@@ -323,7 +366,7 @@ impl Pipeline {
                 let offsets = self.offsets.take().expect("they were committed");
                 self.consumer.settle(&offsets.offsets);
                 let written = self.written.iter().cloned().map(|it| it.expect("all are delivered")).collect();
-                fx.push(ClientEffect::Outcome(PipelineOutcome::Committed { input: self.input, written }));
+                fx.push(emit(PipelineOutcome::Committed { input: self.input, written }));
                 self.poll(now, fx);
             }
             ProducerOutcome::TransactionEnded { committed: false } => {
@@ -332,21 +375,25 @@ impl Pipeline {
                 if !self.forgets_to_rewind {
                     self.consumer.rewind();
                 }
-                fx.push(ClientEffect::Outcome(PipelineOutcome::Aborted { input: self.input, error }));
+                fx.push(emit(PipelineOutcome::Aborted { input: self.input, error }));
                 self.poll(now, fx);
             }
             ProducerOutcome::TransactionFailed { error, is_fatal: false, .. } => {
-                if matches!(self.state, State::Processing | State::Committing) {
+                if matches!(self.state, State::Processing | State::Collecting | State::Committing) {
                     self.abort(now, error, fx);
                 }
             }
             ProducerOutcome::TransactionFailed { error, is_fatal: true, maybe_committed } => {
                 self.state = State::Over;
                 let in_doubt = maybe_committed.then_some(self.input);
-                fx.push(ClientEffect::Outcome(PipelineOutcome::Failed { error, in_doubt }));
+                fx.push(emit(PipelineOutcome::Failed { error, in_doubt }));
             }
             ProducerOutcome::Closed => {
                 self.closed.1 = true;
+                if self.is_extended {
+                    // Only now, because the last transaction needed the membership.
+                    self.consumer_command(now, ConsumerCommand::Close, fx);
+                }
                 self.maybe_close(fx);
             }
             // The transaction fails with the record.
@@ -356,7 +403,7 @@ impl Pipeline {
 
     fn maybe_close(&self, fx: &mut Effects) {
         if self.closed == (true, true) {
-            fx.push(ClientEffect::Outcome(PipelineOutcome::Closed));
+            fx.push(emit(PipelineOutcome::Closed));
         }
     }
 }
@@ -365,7 +412,7 @@ impl Pipeline {
 fn relay<O>(
     effect: ClientEffect<O>,
     name: impl Fn(NodeRef) -> NodeRef,
-) -> Result<ClientEffect<PipelineOutcome>, O> {
+) -> Result<ClientEffect<PipelineEvent>, O> {
     match effect {
         ClientEffect::Connect(node) => Ok(ClientEffect::Connect(name(node))),
         ClientEffect::Send(node, request) => Ok(ClientEffect::Send(name(node), request)),
@@ -375,11 +422,8 @@ fn relay<O>(
     }
 }
 
-impl ClientMachine for Pipeline {
-    type Command = PipelineCommand;
-    type Outcome = PipelineOutcome;
-
-    fn handle(&mut self, now: Now, input: ClientInput<PipelineCommand>, fx: &mut Effects) {
+impl Pipeline {
+    fn run(&mut self, now: Now, input: ClientInput<PipelineAction>, fx: &mut Effects) {
         if self.state == State::New {
             self.state = State::Starting;
             self.producer_command(now, ProducerCommand::InitTransactions, fx);
@@ -404,24 +448,47 @@ impl ClientMachine for Pipeline {
                 self.tell_producer(now, ClientInput::Token(token.clone()), fx);
                 self.tell_consumer(now, ClientInput::Token(token), fx);
             }
-            ClientInput::Command(command) => self.on_command(now, command, fx),
+            ClientInput::Command(action) => self.on_action(now, action, fx),
             ClientInput::Wake => {
                 self.tell_producer(now, ClientInput::Wake, fx);
                 self.tell_consumer(now, ClientInput::Wake, fx);
             }
         }
-        while let Some(news) = self.news.pop_front() {
-            match news {
-                News::Consumer(outcome) => self.on_consumer(now, outcome, fx),
-                News::Producer(outcome) => self.on_producer(now, outcome, fx),
+        loop {
+            if self.news.is_empty() {
+                self.advance(now, fx);
+            }
+            match self.news.pop_front() {
+                None => return,
+                Some(News::Consumer(ConsumerEvent::Outcome(outcome))) => self.on_consumer(now, outcome, fx),
+                Some(News::Consumer(ConsumerEvent::Revoking(id, _))) => self.revocation = Some(id),
+                Some(News::Consumer(_)) => {}
+                Some(News::Producer(outcome)) => self.on_producer(now, outcome, fx),
             }
         }
+    }
+}
+
+impl ClientMachine for Pipeline {
+    type Command = PipelineCommand;
+    type Outcome = PipelineOutcome;
+
+    fn handle(
+        &mut self,
+        now: Now,
+        input: ClientInput<PipelineCommand>,
+        fx: &mut Vec<ClientEffect<PipelineOutcome>>,
+    ) {
+        let mut events = Vec::new();
+        self.run(now, input.map(PipelineAction::Command), &mut events);
+        fx.extend(events.into_iter().filter_map(|effect| effect.filter_map(PipelineEvent::into_outcome)));
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {
         if self.state == State::New {
             return Some(Timestamp::default());
         }
-        [self.producer.next_deadline(), self.consumer.next_deadline()].into_iter().flatten().min()
+        let commit = self.commit_at.filter(|_| self.state == State::Collecting);
+        [self.producer.next_deadline(), self.consumer.next_deadline(), commit].into_iter().flatten().min()
     }
 }

@@ -156,6 +156,11 @@ impl Admin {
         &self.cluster.metadata
     }
 
+    /// A snapshot of the metrics.
+    pub fn metrics(&self) -> crate::metrics::AdminMetrics {
+        crate::metrics::AdminMetrics { network: self.cluster.metrics(), calls_running: self.running.len() }
+    }
+
     fn on_command(&mut self, now: Now, command: AdminCommand, fx: &mut Effects) {
         match command {
             AdminCommand::Call(id, call) => {

@@ -62,6 +62,8 @@ pub(super) struct Connection<P> {
     pub(super) failures: u32,
     /// While idle: not to be opened before.
     pub(super) retry_at: Timestamp,
+    /// While ready: no request is sent before (KIP-219).
+    pub(super) throttled_until: Timestamp,
     /// While connecting or negotiating: to be given up then.
     setup_deadline: Timestamp,
     /// The login under way.
@@ -80,6 +82,7 @@ impl<P> Default for Connection<P> {
             state: State::default(),
             failures: 0,
             retry_at: Timestamp::default(),
+            throttled_until: Timestamp::default(),
             setup_deadline: Timestamp::default(),
             login: None,
             renew_at: None,
@@ -193,7 +196,16 @@ impl<P> Connection<P> {
         self.login = None;
         self.renew_at = None;
         self.retry_at = retry_at;
+        self.throttled_until = Timestamp::default();
         self.in_flight.drain(..).map(|in_flight| in_flight.purpose).collect()
+    }
+
+    /// The broker does not read from this connection for `wait_ms`, which also delays the requests in flight.
+    pub(super) fn throttle(&mut self, now: Timestamp, wait_ms: u32) {
+        self.throttled_until = self.throttled_until.max(now.after_ms(wait_ms.into()));
+        for request in &mut self.in_flight {
+            request.deadline = request.deadline.after_ms(wait_ms.into());
+        }
     }
 
     /// The broker wants no login.

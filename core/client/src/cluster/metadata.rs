@@ -122,6 +122,16 @@ impl Metadata {
 }
 
 impl Metadata {
+    /// Takes a response that lists all topics: a wanted topic that it omits does not exist.
+    pub(super) fn update_all(&mut self, response: &MetadataResponse, wanted: &SortedSet<Str>) {
+        self.update(response, &SortedSet::new());
+        let unknown =
+            TopicMetadata { error: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ..TopicMetadata::default() };
+        for topic in wanted {
+            self.topics.entry(topic.clone()).or_insert_with(|| unknown.clone());
+        }
+    }
+
     /// Takes the answer of a controller: the nodes are the controllers.
     pub(super) fn update_controllers(&mut self, response: &DescribeClusterResponse) {
         self.refused = response.error_code;
@@ -195,6 +205,12 @@ fn describe(topic: &MetadataResponseTopic, known: Option<&TopicMetadata>) -> Top
 pub(crate) struct MetadataRefresh {
     /// Topics that metadata has to hold, besides the brokers.
     topics: SortedSet<Str>,
+    /// Requests ask for all topics of the cluster.
+    all_topics: bool,
+    /// The last request did.
+    pub(super) asked_all: bool,
+    /// A response to such a request has arrived since `all_topics` was set.
+    pub(super) has_all: bool,
     wanted: bool,
     pub(super) in_flight: bool,
     pub(super) failures: u32,
@@ -212,6 +228,13 @@ impl MetadataRefresh {
     pub(super) fn set_topics(&mut self, topics: SortedSet<Str>) {
         if self.topics != topics {
             self.topics = topics;
+            self.on_new_topic();
+        }
+    }
+
+    pub(super) fn set_all_topics(&mut self, all_topics: bool) {
+        if self.all_topics != all_topics {
+            (self.all_topics, self.has_all) = (all_topics, false);
             self.on_new_topic();
         }
     }
@@ -248,7 +271,8 @@ impl MetadataRefresh {
     pub(super) fn request(&mut self, version: i16, allow_auto_create: bool) -> Request {
         self.wanted = false; // what is wanted from now on is wanted again
         let by_name = |name: &Str| MetadataRequestTopic { name: Some(name.clone()), ..Default::default() };
-        let topics = Some(self.topics.iter().map(by_name).collect());
+        self.asked_all = self.all_topics;
+        let topics = (!self.all_topics).then(|| self.topics.iter().map(by_name).collect());
         Request::Metadata(MetadataRequest {
             topics,
             allow_auto_topic_creation: allow_auto_create || version < 4,
@@ -266,6 +290,7 @@ impl MetadataRefresh {
         assert!(self.in_flight, "an answer needs a question");
         self.in_flight = false;
         self.failures = 0;
+        self.has_all = self.asked_all && self.all_topics;
         self.not_before = not_before;
         self.expires = Some(expires);
     }

@@ -6,8 +6,10 @@
 
 mod connection;
 mod coordinator;
+mod groups;
 mod login;
 mod metadata;
+mod throttle;
 
 use alloc::boxed::Box;
 use alloc::vec;
@@ -17,6 +19,7 @@ use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, Str};
 
 use super::backoff::Backoff;
+use super::metrics::ConnectionMetrics;
 use super::{ClientEffect, ClientInput, ClientRequest, Lane, NodeRef};
 use klamm_common::flaw::Flaw;
 use klamm_common::rng::Rng;
@@ -164,6 +167,7 @@ pub(crate) struct Cluster<T> {
     next_correlation_id: i32,
     /// Which candidate to try first when a connection to any broker is needed.
     rotation: usize,
+    counters: ConnectionMetrics,
 }
 
 impl<T: Clone> Cluster<T> {
@@ -179,6 +183,15 @@ impl<T: Clone> Cluster<T> {
             transaction_version: (-1, 0),
             next_correlation_id: 0,
             rotation: 0,
+            counters: ConnectionMetrics::default(),
+        }
+    }
+
+    pub(crate) fn metrics(&self) -> ConnectionMetrics {
+        ConnectionMetrics {
+            connections: self.connections.values().filter(|connection| connection.is_up()).count(),
+            requests_in_flight: self.connections.values().map(|connection| connection.in_flight.len()).sum(),
+            ..self.counters
         }
     }
 
@@ -216,6 +229,16 @@ impl<T: Clone> Cluster<T> {
 
     /// Whether requests can be sent to `node` now. If not, begins whatever is missing for it.
     pub(crate) fn is_ready<O>(&mut self, now: Now, node: &NodeRef, fx: &mut Vec<ClientEffect<O>>) -> bool {
+        self.is_connected(now, node, fx) && self.connections[node].throttled_until <= now.monotonic
+    }
+
+    /// As [`Cluster::is_ready`], but ignores a throttle.
+    pub(crate) fn is_connected<O>(
+        &mut self,
+        now: Now,
+        node: &NodeRef,
+        fx: &mut Vec<ClientEffect<O>>,
+    ) -> bool {
         let connection = self.connections.entry(node.clone()).or_default();
         if connection.is_ready() {
             return true;
@@ -223,6 +246,7 @@ impl<T: Clone> Cluster<T> {
         if connection.is_idle() && connection.retry_at <= now.monotonic {
             let wait = i64::from(self.config.setup_timeout_ms(connection.failures));
             connection.connect(now.monotonic.after_ms(wait));
+            self.counters.connection_attempts += 1;
             fx.push(ClientEffect::Connect(node.clone()));
         }
         false
@@ -234,6 +258,7 @@ impl<T: Clone> Cluster<T> {
             .connections
             .iter()
             .filter(|(node, connection)| node.lane == Lane::Data && connection.is_ready())
+            .filter(|(_, connection)| connection.throttled_until <= now.monotonic)
             .min_by_key(|(_, connection)| connection.in_flight.len());
         if let Some((node, _)) = ready {
             return Some(node.clone());
@@ -351,6 +376,7 @@ impl<T: Clone> Cluster<T> {
         assert!(connection.is_up(), "requests go to connections that are up: {node}");
         let correlation_id = self.next_correlation_id;
         self.next_correlation_id = correlation_id.checked_add(1).unwrap_or(0);
+        self.counters.requests += 1;
         let answered = purpose.is_some();
         if let Some(purpose) = purpose {
             let deadline = now.monotonic.after_ms(i64::from(timeout_ms));
@@ -410,6 +436,7 @@ impl<T: Clone> Cluster<T> {
         let Some(connection) = self.connections.get_mut(node).filter(|c| !c.is_idle()) else {
             return Vec::new();
         };
+        self.counters.connection_failures += 1;
         let failures = connection.failures + 1;
         let retry_at = self.config.reconnect().retry_at(now.monotonic, failures, &mut self.rng);
         let lost = connection.fail(retry_at);
@@ -454,6 +481,12 @@ impl<T: Clone> Cluster<T> {
             // Responses come in the order of requests; a broker that breaks this cannot be understood.
             return self.abandon(now, node, fx);
         };
+        self.counters.responses += 1;
+        let wait_ms = throttle::wait_ms(&body, answered.api_version);
+        if wait_ms > 0 {
+            self.counters.throttle_time_ms += u64::from(wait_ms);
+            connection.throttle(now.monotonic, wait_ms);
+        }
         match (answered.purpose, body) {
             (Purpose::Versions, Response::ApiVersions(response)) => {
                 if response.finalized_features_epoch > self.transaction_version.0 {
@@ -475,7 +508,10 @@ impl<T: Clone> Cluster<T> {
             (Purpose::Login, body) => self.on_login_answered(now, node, body, fx),
             (Purpose::Metadata, Response::Metadata(response)) => {
                 self.on_metadata_answered(now);
-                self.metadata.update(&response, self.refresh.topics());
+                match self.refresh.asked_all {
+                    true => self.metadata.update_all(&response, self.refresh.topics()),
+                    false => self.metadata.update(&response, self.refresh.topics()),
+                }
                 if self.refresh.topics().iter().any(|topic| self.metadata.usable_topic(topic).is_none()) {
                     // It may be created any moment, or is just being created.
                     let backoff_ms = i64::from(self.config.retry().max_ms);
@@ -571,6 +607,16 @@ impl<T: Clone> Cluster<T> {
         self.refresh.set_topics(topics);
     }
 
+    /// Sets whether metadata lists all topics of the cluster. Such requests never create a topic.
+    pub(crate) fn set_all_topics(&mut self, all_topics: bool) {
+        self.refresh.set_all_topics(all_topics);
+    }
+
+    /// Whether the metadata lists all topics of the cluster.
+    pub(crate) fn has_all_topics(&self) -> bool {
+        self.refresh.has_all
+    }
+
     /// Adds a topic to what metadata has to hold.
     pub(crate) fn add_topic(&mut self, topic: &Str) {
         self.refresh.add_topic(topic);
@@ -629,8 +675,9 @@ impl<T: Clone> Cluster<T> {
     pub(crate) fn next_attempt(&self, at: Timestamp) -> Option<Timestamp> {
         let connections = self.connections.iter().filter(|(node, _)| node.lane == Lane::Data);
         let mut connections = connections.map(|(_, connection)| connection);
-        if connections.clone().any(Connection::is_ready) {
-            return Some(at);
+        let ready = connections.clone().filter(|connection| connection.is_ready());
+        if let Some(free_at) = ready.map(|connection| connection.throttled_until).min() {
+            return Some(at.max(free_at));
         }
         if connections.any(|connection| !connection.is_idle()) {
             return None;
@@ -652,7 +699,7 @@ impl<T: Clone> Cluster<T> {
             None => Some(at),
             Some(connection) if connection.is_idle() => Some(at.max(connection.retry_at)),
             Some(connection) if connection.is_ready() && connection.in_flight.len() < max_in_flight => {
-                Some(at)
+                Some(at.max(connection.throttled_until))
             }
             Some(_) => None,
         }

@@ -207,7 +207,7 @@ fn next_move(
 }
 
 /// Takes every partition out of the assignment that another member says it still has.
-fn withhold_moves(members: &[Member], assignment: &mut Assignment) {
+pub(super) fn withhold_moves(members: &[Member], assignment: &mut Assignment) {
     let mut owners: SortedMap<&TopicPartition, SortedSet<&Str>> = SortedMap::new();
     for member in members {
         for partition in &member.owned {

@@ -7,10 +7,15 @@ use klamm_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, 
 use klamm_wire::messages::{OffsetCommitRequest, OffsetCommitResponse};
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
+use super::group::Group;
+use super::revocation::Revocation;
 use super::subscription::Position;
-use super::{Consumer, ConsumerError, ConsumerOutcome, Effects, Tag};
+use super::{
+    Closing, CommittedOffset, Consumer, ConsumerError, ConsumerEvent, ConsumerOutcome, Effects, RequestId,
+    Tag,
+};
 use crate::producer::GroupOffsets;
-use crate::{ClientEffect, ErrorClass, Lane};
+use crate::{ErrorClass, emit};
 use klamm_common::sorted::{SortedMap, btree_map};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
@@ -25,9 +30,14 @@ pub(super) type Offsets = BTreeMap<TopicPartition, (Offset, LeaderEpoch)>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PendingCommit {
     /// Those with a greater number began later.
-    number: u64,
-    /// Member id and generation that it began in: in another one, the partitions may have had another owner since.
-    identity: (Str, i32),
+    pub(super) number: u64,
+    /// The owner's name for it, if it has one.
+    id: Option<RequestId>,
+    /// The [`Consumer::commit_term`] that it began in: in another one, the partitions may have had another owner since.
+    term: (Str, i64),
+    /// The generation or member epoch of the last attempt.
+    sent_in: i32,
+    metadata: BTreeMap<TopicPartition, Str>,
     pub(super) offsets: Offsets,
     pub(super) automatic: bool,
     failures: u32,
@@ -39,30 +49,36 @@ pub(super) struct PendingCommit {
 impl Consumer {
     /// Positions of everything that was handed out, as far as they are not committed.
     pub(super) fn uncommitted(&self) -> Offsets {
-        let known = |state: &super::PartitionState| state.position == Position::At;
+        let is_released = self.revocation.as_ref().is_some_and(Revocation::is_committing);
+        let known = |state: &super::PartitionState| {
+            state.position == Position::At && !(is_released && state.is_revoking)
+        };
         let all = self.partitions.iter().filter(|(_, state)| known(state));
         let offsets = all.map(|(name, state)| (name.clone(), (state.next, state.leader_epoch)));
         btree_map(offsets.filter(|(name, (offset, _))| self.committed.get(name) != Some(offset)))
     }
 
-    /// The same as a transaction commits them: in the name of this member, as it is now. `None` if the coordinator does not
-    /// count on it any more; then others may have its partitions.
-    pub(crate) fn group_offsets(&self) -> Option<GroupOffsets> {
-        let group = self.config.group.as_ref()?;
-        let (member_id, generation) = self.membership.last_identity()?;
-        Some(GroupOffsets {
-            group_id: group.group_id.clone(),
-            member_id,
-            instance_id: group.instance_id.clone(),
-            generation,
-            offsets: self.uncommitted(),
-        })
+    /// The positions behind all records that polls have returned, for [`crate::producer::ProducerCommand::SendOffsets`].
+    /// Positions that are known to be committed are left out.
+    ///
+    /// `None` without a group, and while a subscribed consumer is not a member: others may have its partitions then. Abort
+    /// the transaction if partitions are revoked or lost between its first poll and this call.
+    pub fn group_offsets(&self) -> Option<GroupOffsets> {
+        let offsets = self.uncommitted();
+        match self.group_metadata() {
+            Some(member) => Some(member.with_offsets(offsets)),
+            None if self.is_subscribed() => None,
+            None => {
+                let group_id = self.config.group.as_ref()?.group_id.clone();
+                Some(GroupOffsets { group_id, generation: -1, offsets, ..GroupOffsets::default() })
+            }
+        }
     }
 
-    /// These positions were committed by somebody else's request: that of a transaction.
-    pub(crate) fn settle(&mut self, offsets: &Offsets) {
+    /// Records that a transaction has committed these offsets. [`Consumer::rewind`] returns to them from now on.
+    pub fn settle(&mut self, offsets: &BTreeMap<TopicPartition, (Offset, LeaderEpoch)>) {
         for (name, (offset, _)) in offsets {
-            let Some(state) = self.partitions.get_mut(name) else { continue };
+            let Some(state) = self.partitions.get_unplanned(name) else { continue };
             // The log may have changed since, and the position gone back: what stands there now is not settled.
             state.settled = (*offset).min(state.next);
             if state.settled == *offset {
@@ -74,7 +90,8 @@ impl Consumer {
     /// Hands out again what was handed out since positions were committed last, by [`Consumer::settle`], or since it began.
     ///
     /// The group is not asked: a coordinator that has not heard of its successor would name an offset from before.
-    pub(crate) fn rewind(&mut self) {
+    /// [`crate::ClientMachine::next_deadline`] changes.
+    pub fn rewind(&mut self) {
         let behind = self.partitions.iter().filter(|(_, state)| state.position == Position::At);
         let behind = behind.filter(|(_, state)| state.settled < state.next);
         let behind: Vec<_> = behind.map(|(name, state)| (name.clone(), state.settled)).collect();
@@ -89,7 +106,7 @@ impl Consumer {
             if !automatic {
                 let offsets = BTreeMap::new();
                 let error = ErrorCode::NONE;
-                fx.push(ClientEffect::Outcome(ConsumerOutcome::Committed { offsets, error, automatic }));
+                fx.push(emit(ConsumerOutcome::Committed { offsets, error, automatic }));
             }
             return;
         }
@@ -97,13 +114,52 @@ impl Consumer {
         self.commits_begun += 1;
         self.commits.push_back(PendingCommit {
             number: self.commits_begun,
-            identity: self.membership.identity(),
+            id: None,
+            term: self.commit_term(),
+            sent_in: -1,
+            metadata: BTreeMap::new(),
             offsets,
             automatic,
             failures: 0,
             retry_at: Timestamp::default(),
             deadline: now.monotonic.after_ms(timeout_ms),
         });
+    }
+
+    pub(super) fn begin_named_commit(
+        &mut self,
+        now: Now,
+        id: RequestId,
+        given: Option<BTreeMap<TopicPartition, CommittedOffset>>,
+        fx: &mut Effects,
+    ) {
+        let offsets = match &given {
+            Some(given) => {
+                btree_map(given.iter().map(|(name, it)| (name.clone(), (it.offset, it.leader_epoch))))
+            }
+            None => self.uncommitted(),
+        };
+        if offsets.is_empty() {
+            return fx.push(emit(ConsumerEvent::Committed(id, ErrorCode::NONE)));
+        }
+        self.begin_commit(now, offsets, false, fx);
+        let commit = self.commits.back_mut().expect("it has just begun");
+        commit.id = Some(id);
+        commit.metadata = btree_map(given.into_iter().flatten().map(|(name, it)| (name, it.metadata)));
+    }
+
+    /// Begins the automatic commit, and sends all commits, because a join or a leave follows.
+    pub(super) fn commit_last(&mut self, now: Now, fx: &mut Effects) {
+        if self.auto_commits() {
+            self.begin_commit(now, self.uncommitted(), true, fx);
+        }
+        self.send_commits(now, true, fx);
+    }
+
+    /// Whether a commit with this number or a lower one has not ended.
+    pub(super) fn has_commits_up_to(&self, last: u64) -> bool {
+        let first_waiting = self.commits.front().map(|commit| &commit.number);
+        first_waiting.into_iter().chain(self.commits_in_flight.first()).any(|number| *number <= last)
     }
 
     /// Begins an automatic commit when one is due. Called while the owner polls: what was handed out before is
@@ -133,7 +189,7 @@ impl Consumer {
     /// what is sent behind those is refused.
     pub(super) fn send_commits(&mut self, now: Now, are_last: bool, fx: &mut Effects) {
         while let Some(first) = self.commits.front() {
-            if first.identity != self.membership.identity() {
+            if first.term != self.commit_term() {
                 let stale = self.commits.pop_front().expect("there is a first one");
                 if !stale.automatic {
                     self.finish_commit(stale, ErrorCode::ILLEGAL_GENERATION, fx);
@@ -145,35 +201,38 @@ impl Consumer {
                 self.finish_commit(expired, ErrorCode::REQUEST_TIMED_OUT, fx);
                 continue;
             }
-            if first.retry_at > now.monotonic || (self.commits_in_flight > 0 && !are_last) {
+            if first.retry_at > now.monotonic || (!self.commits_in_flight.is_empty() && !are_last) {
                 return;
             }
-            let Some(node) = self.coordinator(now, Lane::Coordinator, fx) else { return };
+            let Some(node) = self.coordinator(now, are_last, fx) else { return };
             let Some(version) = self.cluster.version(&node, ApiKey::OffsetCommit, LAST_VERSION_WITH_NAMES)
             else {
+                let unsupported = self.commits.pop_front().expect("there is a first one");
+                self.finish_commit(unsupported, ErrorCode::UNSUPPORTED_VERSION, fx);
                 return self.report(ConsumerError::Unsupported(ApiKey::OffsetCommit), fx);
             };
-            let commit = self.commits.pop_front().expect("there is a first one");
-            let request = self.commit_request(&commit.offsets, version);
-            self.commits_in_flight += 1;
+            let mut commit = self.commits.pop_front().expect("there is a first one");
+            let request = self.commit_request(&commit, version);
+            commit.sent_in = request.generation_id_or_member_epoch;
+            self.commits_in_flight.insert(commit.number);
             self.cluster.send(now, &node, Tag::Commit(commit), version, request.into(), fx);
         }
     }
 
-    fn commit_request(&self, offsets: &Offsets, version: i16) -> OffsetCommitRequest {
+    fn commit_request(&self, commit: &PendingCommit, version: i16) -> OffsetCommitRequest {
         let group = self.config.group.as_ref().expect("only groups commit");
         let mut topics: SortedMap<Str, Vec<OffsetCommitRequestPartition>> = SortedMap::new();
-        for (name, (offset, leader_epoch)) in offsets {
+        for (name, (offset, leader_epoch)) in &commit.offsets {
             topics.entry(name.topic.clone()).or_default().push(OffsetCommitRequestPartition {
                 partition_index: name.partition,
                 committed_offset: *offset,
                 committed_leader_epoch: *leader_epoch,
-                committed_metadata: Some(Str::default()),
+                committed_metadata: Some(commit.metadata.get(name).cloned().unwrap_or_default()),
             });
         }
         let by_name =
             |(name, partitions)| OffsetCommitRequestTopic { name, partitions, ..Default::default() };
-        let (member_id, generation) = self.membership.identity();
+        let (member_id, generation) = self.identity();
         OffsetCommitRequest {
             group_id: group.group_id.clone(),
             generation_id_or_member_epoch: generation,
@@ -204,10 +263,21 @@ impl Consumer {
             }
             return self.retry_commit(now, commit);
         }
-        if commit.identity == self.membership.identity() {
-            self.on_membership_error(now, code, fx);
+        if commit.term == self.commit_term() {
+            self.on_commit_rejected(now, code, fx);
+            if code == ErrorCode::STALE_MEMBER_EPOCH && self.may_commit_in_next_epoch(&commit) {
+                return self.retry_commit(now, commit);
+            }
         }
         self.finish_commit(commit, code, fx);
+    }
+
+    /// Whether a commit with a stale member epoch can be repeated: the member still owns the partitions, and learns its epoch.
+    fn may_commit_in_next_epoch(&self, commit: &PendingCommit) -> bool {
+        matches!(self.group, Group::Consumer(_))
+            && self.is_subscribed()
+            && (self.closing == Closing::No || self.identity().1 != commit.sent_in)
+            && commit.offsets.keys().all(|name| self.partitions.contains(name))
     }
 
     /// The coordinator may or may not have it; committing the same offsets again does no harm.
@@ -228,16 +298,23 @@ impl Consumer {
             let kept = offsets.iter().filter(|(name, _)| ours(name));
             self.committed.extend(kept.map(|(name, offset)| (name.clone(), *offset)));
         }
-        fx.push(ClientEffect::Outcome(ConsumerOutcome::Committed { offsets, error, automatic }));
+        self.metrics.commits += u64::from(error == ErrorCode::NONE);
+        self.metrics.failed_commits += u64::from(error != ErrorCode::NONE);
+        fx.push(match commit.id {
+            Some(id) => emit(ConsumerEvent::Committed(id, error)),
+            None => emit(ConsumerOutcome::Committed { offsets, error, automatic }),
+        });
     }
 
     pub(super) fn next_commit_deadline(&self) -> Option<Timestamp> {
         let first = self.commits.front();
-        let node = self.known_coordinator.as_ref()?;
-        let next = first.filter(|_| self.commits_in_flight == 0);
-        let send = next.and_then(|first| self.cluster.can_send_at(node, first.retry_at, usize::MAX));
+        let next = first.filter(|_| self.commits_in_flight.is_empty());
+        let send = next.and_then(|first| self.coordinator_free_at(first.retry_at));
         let expiry = first.map(|first| first.deadline);
-        let due = self.auto_commits() && self.is_polling() && !self.partitions.is_empty();
+        let due = self.auto_commits()
+            && self.closing == Closing::No
+            && self.is_polling()
+            && !self.partitions.is_empty();
         [send, expiry, due.then_some(self.auto_commit_at)].into_iter().flatten().min()
     }
 }

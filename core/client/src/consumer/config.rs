@@ -70,11 +70,6 @@ impl GroupConfig {
             assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
         }
     }
-
-    /// Whether partitions that stay with this member are kept during a rebalance (KIP-429).
-    pub(super) fn is_cooperative(&self) -> bool {
-        self.assignors.iter().all(|assignor| *assignor == Assignor::CooperativeSticky)
-    }
 }
 
 /// How a consumer works.

@@ -7,12 +7,22 @@
 mod assignor;
 #[cfg(test)]
 mod assignor_tests;
+mod classic;
 mod commit;
 mod config;
+mod extended;
 mod fetcher;
 mod group;
+mod index;
+mod options;
+mod planner;
 mod positions;
 pub(crate) mod protocol;
+mod queries;
+mod reconciler;
+mod records;
+mod revocation;
+mod session;
 mod subscription;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,8 +34,10 @@ use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
 use super::cluster::{Cluster, Note};
+use super::group::{GroupMetadata, GroupRequest, RevocationId};
+use super::metrics::ConsumerMetrics;
 use super::producer::Header;
-use super::{ClientEffect, ClientInput, ClientMachine, Metadata, NodeRef};
+use super::{ClientEffect, ClientInput, ClientMachine, Metadata, NodeRef, emit};
 use klamm_common::rng::Rng;
 use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
@@ -34,12 +46,17 @@ use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 pub use assignor::Assignor;
 use commit::PendingCommit;
 pub use config::{ConsumerConfig, GroupConfig, Isolation, OffsetReset};
+pub use extended::{ConsumerAction, ConsumerEvent, ExtendedConsumer, RequestId};
 use fetcher::Fetched;
-pub(crate) use fetcher::read_all;
-use group::Membership;
+use group::Group;
+pub use options::{
+    ConsumerOptions, GroupProtocol, PartitionAssignor, PatternError, Subscriber, TopicPattern,
+};
 pub use positions::CommittedOffset;
 pub(crate) use positions::{offset_fetch_request, offset_fetch_response};
-use subscription::{PartitionState, Partitions, Position};
+pub use queries::{FoundOffset, FoundOffsets, OffsetSpec};
+pub(crate) use records::read_all;
+use subscription::{PartitionState, Partitions};
 
 /// A record as it was consumed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -174,19 +191,23 @@ impl core::fmt::Display for ConsumerError {
     }
 }
 
-type Effects = Vec<ClientEffect<ConsumerOutcome>>;
+type Effects = Vec<ClientEffect<ConsumerEvent>>;
 
 /// What a request of the consumer was for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Tag {
-    Fetch(NodeRef, Fetched),
+    Fetch(NodeRef),
     ListOffsets(Fetched),
     OffsetFetch(Fetched),
     Commit(PendingCommit),
-    Join(u64),
-    Sync(u64),
-    Heartbeat(u64),
-    Leave,
+    Query(u64),
+    Group(GroupRequest),
+}
+
+impl From<GroupRequest> for Tag {
+    fn from(request: GroupRequest) -> Self {
+        Self::Group(request)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,53 +228,69 @@ enum Closing {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Consumer {
     config: ConsumerConfig,
+    options: ConsumerOptions,
     cluster: Cluster<Tag>,
     /// Subscribed topics; empty when partitions are assigned by hand.
     topics: SortedSet<Str>,
+    pattern: Option<TopicPattern>,
     partitions: Partitions,
-    /// Leaders that hold a fetch of ours.
-    fetching: SortedSet<NodeRef>,
-    membership: Membership,
-    /// What the group gave us last, told to the next leader for the sake of sticky strategies.
-    owned_before: SortedSet<TopicPartition>,
-    known_coordinator: Option<NodeRef>,
+    sessions: SortedMap<NodeRef, session::FetchSession>,
+    group: Group,
+    /// The member in whose name partitions that are assigned by hand are committed.
+    external_member: Option<GroupMetadata>,
+    /// With two-step revocation: how long the owner has to confirm.
+    revocation_timeout_ms: Option<u32>,
+    revocation: Option<revocation::Revocation>,
+    last_revocation: RevocationId,
     poll: Option<PendingPoll>,
     /// When the last poll was answered, while none waits.
     polled_at: Option<Timestamp>,
     commits: VecDeque<PendingCommit>,
-    commits_in_flight: usize,
+    commits_in_flight: SortedSet<u64>,
     commits_begun: u64,
-    /// Brokers of which a partition has as much buffered as it may are asked for the others again then.
-    brief_at: SortedMap<NodeRef, Timestamp>,
+    queries: SortedMap<u64, queries::Query>,
+    queries_begun: u64,
     /// Next offsets known to be committed.
     committed: SortedMap<TopicPartition, Offset>,
     auto_commit_at: Timestamp,
-    leave_in_flight: bool,
+    metrics: ConsumerMetrics,
     closing: Closing,
 }
 
 impl Consumer {
     /// A consumer of nothing yet. `rng` decides about jitter.
     pub fn new(config: ConsumerConfig, rng: Rng) -> Self {
+        Self::with_options(config, ConsumerOptions::default(), rng)
+    }
+
+    /// The same with further settings, such as the group protocol. With [`GroupProtocol::Consumer`], `rng` also decides
+    /// about the member id, so members need different seeds.
+    pub fn with_options(config: ConsumerConfig, options: ConsumerOptions, mut rng: Rng) -> Self {
+        let group = Group::new(&config, &options, &mut rng);
         let cluster = Cluster::new(config.cluster.clone(), rng);
         Self {
             config,
+            options,
             cluster,
             topics: SortedSet::new(),
             partitions: Partitions::default(),
-            fetching: SortedSet::new(),
-            membership: Membership::default(),
-            owned_before: SortedSet::new(),
-            known_coordinator: None,
+            pattern: None,
+            sessions: SortedMap::new(),
+            group,
+            external_member: None,
+            revocation_timeout_ms: None,
+            revocation: None,
+            last_revocation: RevocationId::default(),
             poll: None,
             polled_at: None,
             commits: VecDeque::new(),
-            commits_in_flight: 0,
+            commits_in_flight: SortedSet::new(),
             commits_begun: 0,
-            brief_at: SortedMap::new(),
+            queries: SortedMap::new(),
+            queries_begun: 0,
             committed: SortedMap::new(),
             auto_commit_at: Timestamp::default(),
-            leave_in_flight: false,
+            metrics: ConsumerMetrics::default(),
             closing: Closing::No,
         }
     }
@@ -270,43 +307,27 @@ impl Consumer {
 
     /// The next record to be handed out of a partition; `None` until that is known.
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
-        let state = self.partitions.get(partition)?;
-        (state.position == Position::At).then_some(state.next)
+        self.partitions.get(partition)?.known_position()
     }
 
     /// The high watermark of a partition as of the last fetch.
     pub fn high_watermark(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.partitions.get(partition)?.high_watermark
-    }
-
-    /// Whether this member has its share of a stable group.
-    pub fn is_stable(&self) -> bool {
-        self.membership.is_stable()
+        self.partitions.get(partition)?.marks.map(|(high_watermark, _)| high_watermark)
     }
 
     fn is_polling(&self) -> bool {
         self.poll.is_some()
     }
 
-    fn poll_deadline(&self) -> Option<Timestamp> {
-        let group = self.config.group.as_ref()?;
-        let since = self.polled_at.filter(|_| self.membership.is_inside())?;
-        Some(since.after_ms(i64::from(group.max_poll_interval_ms)))
-    }
-
-    fn poll_overdue(&self, now: Now) -> bool {
-        self.poll_deadline().is_some_and(|at| at <= now.monotonic)
-    }
-
     fn on_command(&mut self, now: Now, command: ConsumerCommand, fx: &mut Effects) {
         match command {
-            ConsumerCommand::Subscribe(topics) => self.subscribe(topics.into_iter().collect()),
+            ConsumerCommand::Subscribe(topics) => self.subscribe(topics.into_iter().collect(), None),
             ConsumerCommand::Assign(partitions) => self.assign(now, partitions, fx),
             ConsumerCommand::Poll { max_records, timeout_ms } => {
                 let deadline = now.monotonic.after_ms(i64::from(timeout_ms));
                 let overtaken = self.poll.replace(PendingPoll { max_records: max_records.max(1), deadline });
                 if overtaken.is_some() {
-                    fx.push(ClientEffect::Outcome(ConsumerOutcome::Polled(Vec::new())));
+                    fx.push(emit(ConsumerOutcome::Polled(Vec::new())));
                 }
                 self.polled_at = None;
             }
@@ -324,24 +345,8 @@ impl Consumer {
         }
     }
 
-    fn subscribe(&mut self, topics: SortedSet<Str>) {
-        assert!(self.config.group.is_some(), "a subscription needs a group");
-        assert!(!topics.is_empty(), "a subscription names topics");
-        if self.topics.is_empty() {
-            self.partitions.clear(); // assigned by hand before
-        } else if self.topics != topics {
-            self.membership.want_rejoin();
-        }
-        self.cluster.set_topics(topics.clone());
-        self.topics = topics;
-    }
-
     fn assign(&mut self, now: Now, partitions: Vec<(TopicPartition, StartAt)>, fx: &mut Effects) {
-        if !self.topics.is_empty() {
-            self.leave_in_flight |= self.send_leave(now, fx);
-            self.membership = self.membership.anew();
-            self.topics.clear();
-        }
+        self.unsubscribe(now, fx);
         self.partitions.clear();
         self.committed.clear();
         for (partition, start) in partitions {
@@ -359,14 +364,12 @@ impl Consumer {
     }
 
     fn begin_close(&mut self, now: Now, fx: &mut Effects) {
-        if self.auto_commits() {
-            let offsets = self.uncommitted();
-            self.begin_commit(now, offsets, true, fx);
+        self.commit_last(now, fx);
+        if matches!(self.group, Group::Classic(_)) {
+            self.leave(now, fx);
         }
-        self.send_commits(now, true, fx);
-        self.leave_in_flight |= self.send_leave(now, fx);
         if self.poll.take().is_some() {
-            fx.push(ClientEffect::Outcome(ConsumerOutcome::Polled(Vec::new())));
+            fx.push(emit(ConsumerOutcome::Polled(Vec::new())));
         }
         let timeout_ms = i64::from(self.config.cluster.request_timeout_ms);
         self.closing = Closing::Until(now.monotonic.after_ms(timeout_ms));
@@ -374,15 +377,18 @@ impl Consumer {
 
     fn on_note(&mut self, now: Now, note: Note<Tag>, fx: &mut Effects) {
         match note {
-            Note::MetadataUpdated => self.maybe_rejoin_for_metadata(),
-            Note::Lost { tag } => self.on_lost(now, tag),
+            Note::MetadataUpdated => {
+                self.partitions.invalidate();
+                self.on_group_metadata_updated();
+            }
+            Note::Lost { tag } => self.on_lost(now, tag, fx),
             Note::Answered { tag, body, .. } => self.on_answered(now, tag, body, fx),
         }
     }
 
-    fn on_lost(&mut self, now: Now, tag: Tag) {
+    fn on_lost(&mut self, now: Now, tag: Tag, fx: &mut Effects) {
         match tag {
-            Tag::Fetch(leader, fetched) => self.on_fetch_lost(now, &leader, &fetched),
+            Tag::Fetch(node) => self.back_off_session(now, &node, true),
             Tag::ListOffsets(asked) => {
                 asked.iter().for_each(|(name, serial)| self.retry_later(now, name, *serial))
             }
@@ -392,20 +398,18 @@ impl Consumer {
             }
             Tag::Commit(commit) => {
                 self.forget_coordinator(now);
-                self.commits_in_flight -= 1;
+                self.commits_in_flight.remove(&commit.number);
                 self.retry_commit(now, commit);
             }
-            Tag::Join(attempt) | Tag::Sync(attempt) | Tag::Heartbeat(attempt) => {
-                self.on_group_request_lost(now, attempt);
-            }
-            Tag::Leave => self.leave_in_flight = false,
+            Tag::Query(number) => self.on_query_response(now, number, None, fx),
+            Tag::Group(request) => self.on_group_response(now, request, None, fx),
         }
     }
 
     fn on_answered(&mut self, now: Now, tag: Tag, body: Response, fx: &mut Effects) {
         match (tag, body) {
-            (Tag::Fetch(leader, fetched), Response::Fetch(response)) => {
-                self.on_fetched(now, &leader, &fetched, &response, fx);
+            (Tag::Fetch(node), Response::Fetch(response)) => {
+                self.on_fetched(now, &node, &response, fx);
             }
             (Tag::ListOffsets(asked), Response::ListOffsets(response)) => {
                 self.on_offsets_listed(now, &asked, &response, fx);
@@ -414,95 +418,53 @@ impl Consumer {
                 self.on_committed_fetched(now, &asked, &response, fx);
             }
             (Tag::Commit(commit), Response::OffsetCommit(response)) => {
-                self.commits_in_flight -= 1;
+                self.commits_in_flight.remove(&commit.number);
                 self.on_commit_answered(now, commit, &response, fx);
             }
-            (Tag::Join(attempt), Response::JoinGroup(response)) => {
-                self.on_joined(now, attempt, &response, fx);
-            }
-            (Tag::Sync(attempt), Response::SyncGroup(response)) => {
-                self.on_synced(now, attempt, &response, fx);
-            }
-            (Tag::Heartbeat(attempt), Response::Heartbeat(response)) => {
-                self.on_heartbeat(now, attempt, &response, fx);
-            }
-            (Tag::Leave, Response::LeaveGroup(_)) => self.leave_in_flight = false,
+            (Tag::Query(number), body) => self.on_query_response(now, number, Some(body), fx),
+            (Tag::Group(request), body) => self.on_group_response(now, request, Some(body), fx),
             (tag, body) => unreachable!("{tag:?} was answered with {:?}", body.api_key()),
         }
     }
 
     fn maybe_answer_poll(&mut self, now: Now, fx: &mut Effects) {
         let Some(poll) = self.poll else { return };
+        self.reindex(now);
         let records = self.partitions.hand_out(poll.max_records);
         if records.is_empty() && poll.deadline > now.monotonic {
             return;
         }
         self.poll = None;
         self.polled_at = Some(now.monotonic);
-        fx.push(ClientEffect::Outcome(ConsumerOutcome::Polled(records)));
+        fx.push(emit(ConsumerOutcome::Polled(records)));
     }
 
     fn maybe_finish_close(&mut self, now: Now, fx: &mut Effects) {
         let Closing::Until(deadline) = self.closing else { return };
-        // Without a coordinator to talk to there is nothing to wait for but another one, if something is to be committed.
-        let unreachable = self.commits.is_empty()
-            && self.commits_in_flight == 0
-            && !self.leave_in_flight
-            && self.known_coordinator.as_ref().is_none_or(|node| {
-                self.cluster
-                    .can_send_at(node, Timestamp::default(), usize::MAX)
-                    .is_some_and(|at| at > now.monotonic)
-            });
-        let done = self.commits.is_empty() && self.commits_in_flight == 0 && !self.leave_in_flight;
-        if done || unreachable || deadline <= now.monotonic {
+        let is_late = deadline <= now.monotonic;
+        let is_committed = !self.has_commits_up_to(u64::MAX);
+        if (is_committed || is_late) && matches!(self.group, Group::Consumer(_)) {
+            // Only now, because a commit with a stale member epoch is repeated.
+            self.leave(now, fx);
+        }
+        if (is_committed && !self.group.is_leaving()) || is_late {
             for commit in core::mem::take(&mut self.commits) {
                 self.finish_commit(commit, ErrorCode::REQUEST_TIMED_OUT, fx);
             }
             self.closing = Closing::Closed;
+            self.close_sessions(now, fx);
             self.cluster.close(fx);
-            fx.push(ClientEffect::Outcome(ConsumerOutcome::Closed));
+            fx.push(emit(ConsumerOutcome::Closed));
         }
     }
 
-    fn next_partition_deadline(&self) -> Option<Timestamp> {
-        let waiting = self.partitions.iter().filter(|(_, state)| !state.in_flight && !state.paused);
-        let ahead = usize::try_from(self.config.max_partition_fetch_bytes).unwrap_or(usize::MAX);
-        let full = self.full_sources(ahead);
-        let deadlines = waiting.filter_map(|(name, state)| match state.position {
-            Position::Stuck => None,
-            Position::Committed => {
-                self.cluster.can_send_at(self.known_coordinator.as_ref()?, state.retry_at, usize::MAX)
-            }
-            Position::At if state.buffered_bytes >= ahead => None,
-            Position::Lookup(_) => {
-                let leader = self.cluster.leader(&name.topic, name.partition)?;
-                self.cluster.can_send_at(&leader, state.retry_at, usize::MAX)
-            }
-            Position::At => {
-                let source = self.source(name, state)?;
-                if self.fetching.contains(&source) {
-                    return None;
-                }
-                let brief_at = self.brief_at.get(&source).filter(|_| full.contains(&source));
-                let at = brief_at.map_or(state.retry_at, |at| state.retry_at.max(*at));
-                self.cluster.can_send_at(&source, at, usize::MAX)
-            }
-        });
-        deadlines.min()
-    }
-}
-
-impl ClientMachine for Consumer {
-    type Command = ConsumerCommand;
-    type Outcome = ConsumerOutcome;
-
-    fn handle(&mut self, now: Now, input: ClientInput<ConsumerCommand>, fx: &mut Effects) {
+    fn step(&mut self, now: Now, input: ClientInput<ConsumerAction>, fx: &mut Effects) {
         if self.closing == Closing::Closed {
             return;
         }
         let (mut notes, command) = self.cluster.on_input(now, input, fx);
         if let Some(command) = command {
-            self.on_command(now, command, fx);
+            self.on_action(now, command, fx);
         }
         notes.append(&mut self.cluster.settle(now, fx));
         for note in notes {
@@ -510,6 +472,8 @@ impl ClientMachine for Consumer {
         }
         if self.closing == Closing::No {
             self.maybe_advance_membership(now, fx);
+            self.end_waits(now);
+            self.advance_queries(now, fx);
             self.maybe_fetch_committed(now, fx);
             self.maybe_look_up_offsets(now, fx);
             self.maybe_fetch(now, fx);
@@ -524,6 +488,22 @@ impl ClientMachine for Consumer {
         }
         self.maybe_finish_close(now, fx);
     }
+}
+
+impl ClientMachine for Consumer {
+    type Command = ConsumerCommand;
+    type Outcome = ConsumerOutcome;
+
+    fn handle(
+        &mut self,
+        now: Now,
+        input: ClientInput<ConsumerCommand>,
+        fx: &mut Vec<ClientEffect<ConsumerOutcome>>,
+    ) {
+        let mut events = Vec::new();
+        self.run(now, input.map(ConsumerAction::Command), &mut events);
+        fx.extend(events.into_iter().filter_map(|effect| effect.filter_map(ConsumerEvent::into_outcome)));
+    }
 
     fn next_deadline(&self) -> Option<Timestamp> {
         let closing = match self.closing {
@@ -532,7 +512,11 @@ impl ClientMachine for Consumer {
             Closing::No => None,
         };
         let poll = self.poll.map(|poll| poll.deadline);
-        let open = || self.next_partition_deadline().into_iter().chain(self.next_membership_deadline());
+        let open = || {
+            [self.next_partition_deadline(), self.next_membership_deadline(), self.next_query_deadline()]
+                .into_iter()
+                .flatten()
+        };
         let open = if closing.is_none() { open().min() } else { None };
         [self.cluster.next_deadline(), self.next_commit_deadline(), closing, poll, open]
             .into_iter()

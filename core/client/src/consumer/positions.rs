@@ -13,74 +13,66 @@ use klamm_wire::messages::{
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
 use super::fetcher::Fetched;
+use super::group::Group;
+use super::index::Wait;
 use super::subscription::Position;
 use super::{Consumer, ConsumerError, Effects, Isolation, OffsetReset, Tag};
-use crate::{ErrorClass, Lane, NodeRef};
+use crate::{ErrorClass, NodeRef};
 use klamm_common::sorted::SortedMap;
 use klamm_common::time::Now;
-use klamm_common::types::{Offset, TopicPartition};
+use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
 /// The last version that names topics; later ones carry their ids.
-const LAST_OFFSET_FETCH_WITH_NAMES: i16 = 9;
+pub(super) const LAST_OFFSET_FETCH_WITH_NAMES: i16 = 9;
 /// The first version that can ask for stable offsets only.
 const STABLE_SINCE: i16 = 7;
+/// The first version that names a member of the consumer protocol.
+const MEMBER_SINCE: i16 = 9;
 /// The replica id of those that are none.
 const CONSUMER: i32 = -1;
 
 impl Consumer {
     /// Asks the leaders for the offsets of all partitions that wait for one.
     pub(super) fn maybe_look_up_offsets(&mut self, now: Now, fx: &mut Effects) {
-        let mut leaders: SortedMap<NodeRef, Vec<(TopicPartition, i64)>> = SortedMap::new();
-        let mut leaderless = false;
-        for (name, state) in self.partitions.iter() {
-            let Position::Lookup(timestamp) = state.position else { continue };
-            if state.in_flight || state.retry_at > now.monotonic {
-                continue;
-            }
-            match self.cluster.leader(&name.topic, name.partition) {
-                Some(leader) => leaders.entry(leader).or_default().push((name.clone(), timestamp)),
-                None => leaderless = true,
-            }
-        }
-        if leaderless {
-            self.cluster.refresh_metadata();
-        }
-        for (leader, wanted) in leaders {
+        self.reindex(now);
+        let waits = self.partitions.index().waits.keys();
+        let leaders = waits
+            .filter_map(|wait| if let Wait::Lookup(leader) = wait { Some(leader.clone()) } else { None });
+        for leader in leaders.collect::<Vec<_>>() {
             if self.cluster.is_ready(now, &leader, fx) {
-                self.send_list_offsets(now, &leader, &wanted, fx);
+                self.send_list_offsets(now, &leader, fx);
             }
         }
     }
 
-    fn send_list_offsets(
-        &mut self,
-        now: Now,
-        leader: &NodeRef,
-        wanted: &[(TopicPartition, i64)],
-        fx: &mut Effects,
-    ) {
-        let Some(version) = self.cluster.version(leader, ApiKey::ListOffsets, i16::MAX) else {
-            return self.report(ConsumerError::Unsupported(ApiKey::ListOffsets), fx);
-        };
-        let mut topics: SortedMap<Str, Vec<ListOffsetsPartition>> = SortedMap::new();
-        let mut asked = Fetched::new();
-        for (name, timestamp) in wanted {
-            let state = self.partitions.get_mut(name).expect("just listed");
+    /// The partitions that wait for this, which are in flight from now on.
+    fn take_waiting(&mut self, now: Now, wait: &Wait) -> Fetched {
+        self.reindex(now);
+        let mut names: Vec<_> = self.partitions.index().due(wait, now.monotonic).cloned().collect();
+        names.sort();
+        let take = |name| {
+            let state = self.partitions.get_mut(&name).expect("it is indexed");
             state.in_flight = true;
-            asked.push((name.clone(), state.serial));
-            topics.entry(name.topic.clone()).or_default().push(ListOffsetsPartition {
-                partition_index: name.partition,
-                timestamp: *timestamp,
-                ..Default::default()
-            });
-        }
-        let topics = topics.into_iter().map(|(name, partitions)| ListOffsetsTopic { name, partitions });
-        let request = ListOffsetsRequest {
-            replica_id: CONSUMER,
-            isolation_level: if version >= 2 { self.config.isolation.to_wire() } else { 0 },
-            topics: topics.collect(),
-            ..Default::default()
+            (name, state.serial)
         };
+        names.into_iter().map(take).collect()
+    }
+
+    fn on_unsupported(&mut self, now: Now, api: ApiKey, asked: &Fetched, fx: &mut Effects) {
+        asked.iter().for_each(|(name, serial)| self.retry_later(now, name, *serial));
+        self.report(ConsumerError::Unsupported(api), fx);
+    }
+
+    fn send_list_offsets(&mut self, now: Now, leader: &NodeRef, fx: &mut Effects) {
+        let asked = self.take_waiting(now, &Wait::Lookup(leader.clone()));
+        let Some(version) = self.cluster.version(leader, ApiKey::ListOffsets, i16::MAX) else {
+            return self.on_unsupported(now, ApiKey::ListOffsets, &asked, fx);
+        };
+        let wanted = asked.iter().filter_map(|(name, _)| match self.partitions.get(name)?.position {
+            Position::Lookup(timestamp) => Some((name.clone(), timestamp, -1)),
+            _ => None,
+        });
+        let request = list_offsets_request(wanted.collect(), self.config.isolation.to_wire(), version);
         self.cluster.send(now, leader, Tag::ListOffsets(asked), version, request.into(), fx);
     }
 
@@ -91,13 +83,12 @@ impl Consumer {
         response: &ListOffsetsResponse,
         fx: &mut Effects,
     ) {
+        let topics = response.topics.iter();
+        let answers = topics
+            .flat_map(|topic| topic.partitions.iter().map(|it| ((&topic.name, it.partition_index), it)));
+        let answers: SortedMap<_, _> = answers.collect();
         for (name, serial) in asked {
-            let answer = response
-                .topics
-                .iter()
-                .filter(|topic| topic.name == name.topic)
-                .flat_map(|topic| &topic.partitions)
-                .find(|answer| answer.partition_index == name.partition);
+            let answer = answers.get(&(&name.topic, name.partition));
             let Some(state) = self.partitions.current(name, *serial) else { continue };
             let Some(answer) = answer else {
                 self.retry_later(now, name, *serial);
@@ -128,34 +119,38 @@ impl Consumer {
 
     /// Asks the group's coordinator for the offsets of all partitions that begin where the group stopped.
     pub(super) fn maybe_fetch_committed(&mut self, now: Now, fx: &mut Effects) {
-        let Some(group) = self.config.group.clone() else { return };
-        let waits = |position: Position| position == Position::Committed;
-        let wanted: Vec<TopicPartition> = self
-            .partitions
-            .iter()
-            .filter(|(_, state)| waits(state.position) && !state.in_flight && state.retry_at <= now.monotonic)
-            .map(|(name, _)| name.clone())
-            .collect();
-        if wanted.is_empty() {
+        self.reindex(now);
+        if !self.partitions.index().waits.contains_key(&Wait::Committed) {
             return;
         }
-        let Some(node) = self.coordinator(now, Lane::Coordinator, fx) else { return };
+        let Some(node) = self.coordinator(now, false, fx) else { return };
+        let asked = self.take_waiting(now, &Wait::Committed);
         let Some(version) = self.cluster.version(&node, ApiKey::OffsetFetch, LAST_OFFSET_FETCH_WITH_NAMES)
         else {
-            return self.report(ConsumerError::Unsupported(ApiKey::OffsetFetch), fx);
+            return self.on_unsupported(now, ApiKey::OffsetFetch, &asked, fx);
         };
-        let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
-        let mut asked = Fetched::new();
-        for name in wanted {
-            topics.entry(name.topic.clone()).or_default().push(name.partition);
-            let state = self.partitions.get_mut(&name).expect("just listed");
-            state.in_flight = true;
-            asked.push((name, state.serial));
-        }
-        let mut request = offset_fetch_request(&group.group_id, Some(topics), version);
+        let names: Vec<_> = asked.iter().map(|(name, _)| name.clone()).collect();
+        let request = self.committed_request(&names, version);
+        self.cluster.send(now, &node, Tag::OffsetFetch(asked), version, request.into(), fx);
+    }
+
+    pub(super) fn committed_request(
+        &self,
+        partitions: &[TopicPartition],
+        version: i16,
+    ) -> OffsetFetchRequest {
+        let group = self.config.group.as_ref().expect("only groups have committed offsets");
+        let mut request =
+            offset_fetch_request(&group.group_id, Some(super::protocol::by_topic(partitions)), version);
         // An offset that is part of an open transaction may be the newer one: then the answer is to ask again (KIP-447).
         request.require_stable = version >= STABLE_SINCE && self.config.isolation == Isolation::ReadCommitted;
-        self.cluster.send(now, &node, Tag::OffsetFetch(asked), version, request.into(), fx);
+        if let Group::Consumer(reconciler) = &self.group
+            && let Some(member) = reconciler.heartbeats.group_metadata().filter(|_| version >= MEMBER_SINCE)
+        {
+            (request.groups[0].member_id, request.groups[0].member_epoch) =
+                (Some(member.member_id), member.generation);
+        }
+        request
     }
 
     pub(super) fn on_committed_fetched(
@@ -170,7 +165,7 @@ impl Consumer {
             for (name, serial) in asked {
                 self.retry_later(now, name, *serial);
             }
-            return self.on_group_error(now, code, fx);
+            return self.on_coordinator_error(now, code, fx);
         }
         let rule = self.config.auto_offset_reset;
         for (name, serial) in asked {
@@ -197,6 +192,28 @@ impl Consumer {
                 None => self.retry_later(now, name, *serial),
             }
         }
+    }
+}
+
+/// A request for these partitions, each with its timestamp and its current leader epoch or -1.
+pub(super) fn list_offsets_request(
+    wanted: Vec<(TopicPartition, i64, LeaderEpoch)>,
+    isolation: i8,
+    version: i16,
+) -> ListOffsetsRequest {
+    let mut topics: SortedMap<Str, Vec<ListOffsetsPartition>> = SortedMap::new();
+    for (name, timestamp, epoch) in wanted {
+        topics.entry(name.topic).or_default().push(ListOffsetsPartition {
+            partition_index: name.partition,
+            current_leader_epoch: if version >= 4 { epoch } else { -1 },
+            timestamp,
+        });
+    }
+    ListOffsetsRequest {
+        replica_id: CONSUMER,
+        isolation_level: if version >= 2 { isolation } else { 0 },
+        topics: topics.into_iter().map(|(name, partitions)| ListOffsetsTopic { name, partitions }).collect(),
+        ..Default::default()
     }
 }
 

@@ -8,7 +8,9 @@ use klamm_wire::messages::consumer_protocol_subscription::TopicPartition as Owne
 use klamm_wire::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use klamm_wire::{Decoder, Message, Str};
 
-use super::assignor::{Assignor, Member};
+use super::Subscriber;
+use super::assignor::Member;
+use crate::group::JoinedMember;
 use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::types::TopicPartition;
 
@@ -34,7 +36,7 @@ fn read_versioned<M: Message>(bytes: &Bytes) -> Option<M> {
     M::decode(&mut d, version.clamp(*M::VERSIONS.start(), *M::VERSIONS.end())).ok()
 }
 
-fn by_topic(partitions: &[TopicPartition]) -> SortedMap<Str, Vec<i32>> {
+pub(super) fn by_topic(partitions: &[TopicPartition]) -> SortedMap<Str, Vec<i32>> {
     let mut topics: SortedMap<Str, Vec<i32>> = SortedMap::new();
     for partition in partitions {
         topics.entry(partition.topic.clone()).or_default().push(partition.partition);
@@ -44,31 +46,28 @@ fn by_topic(partitions: &[TopicPartition]) -> SortedMap<Str, Vec<i32>> {
 
 /// What a member says about itself when it joins.
 pub(super) fn encode_subscription(
-    assignor: Assignor,
     topics: &SortedSet<Str>,
     owned: &[TopicPartition],
     generation: i32,
+    user_data: Option<Bytes>,
+    rack_id: Option<Str>,
 ) -> Bytes {
     let owned_partitions = by_topic(owned).into_iter();
     with_version(&ConsumerProtocolSubscription {
         topics: topics.iter().cloned().collect(),
-        user_data: (assignor == Assignor::Sticky).then(|| encode_sticky(owned, generation)),
+        user_data,
         owned_partitions: owned_partitions
             .map(|(topic, partitions)| OwnedTopic { topic, partitions })
             .collect(),
         generation_id: generation,
-        rack_id: None,
+        rack_id,
     })
 }
 
 /// What the leader reads of a member that joined; `None` if it is not a subscription.
 pub(super) fn decode_subscription(id: &Str, instance_id: Option<&Str>, bytes: &Bytes) -> Option<Member> {
     let read: ConsumerProtocolSubscription = read_versioned(bytes)?;
-    let owned = read.owned_partitions.iter().flat_map(|owned| {
-        let topic = &owned.topic;
-        owned.partitions.iter().map(move |p| TopicPartition { topic: topic.clone(), partition: *p })
-    });
-    let mut owned: Vec<TopicPartition> = owned.collect();
+    let mut owned = owned_partitions(&read);
     let mut generation = read.generation_id;
     if owned.is_empty()
         && let Some((claimed, of)) = read.user_data.as_ref().and_then(decode_sticky)
@@ -77,6 +76,28 @@ pub(super) fn decode_subscription(id: &Str, instance_id: Option<&Str>, bytes: &B
     }
     let topics = read.topics.into_iter().collect();
     Some(Member { id: id.clone(), instance_id: instance_id.cloned(), topics, owned, generation })
+}
+
+/// The same for a custom assignor, whose user data is not interpreted.
+pub(super) fn decode_subscriber(member: &JoinedMember) -> Option<Subscriber> {
+    let read: ConsumerProtocolSubscription = read_versioned(&member.metadata)?;
+    Some(Subscriber {
+        member_id: member.member_id.clone(),
+        instance_id: member.instance_id.clone(),
+        owned: owned_partitions(&read),
+        rack: read.rack_id,
+        topics: read.topics.into_iter().collect(),
+        generation: read.generation_id,
+        user_data: read.user_data,
+    })
+}
+
+fn owned_partitions(read: &ConsumerProtocolSubscription) -> Vec<TopicPartition> {
+    let owned = read.owned_partitions.iter().flat_map(|owned| {
+        let topic = &owned.topic;
+        owned.partitions.iter().map(move |p| TopicPartition { topic: topic.clone(), partition: *p })
+    });
+    owned.collect()
 }
 
 /// What the leader has decided for one member.
@@ -106,7 +127,7 @@ pub(crate) fn decode_assignment(bytes: &Bytes) -> Option<SortedSet<TopicPartitio
 /// The user data of the sticky strategy: what the member had, and of which generation.
 ///
 /// Source: Kafka's `StickyAssignor`, user data version 1.
-fn encode_sticky(owned: &[TopicPartition], generation: i32) -> Bytes {
+pub(super) fn encode_sticky(owned: &[TopicPartition], generation: i32) -> Bytes {
     let topics = by_topic(owned);
     let mut bytes = BytesMut::new();
     bytes.put_i32(i32::try_from(topics.len()).expect("topics are counted with 32 bits"));
@@ -149,8 +170,8 @@ mod tests {
     #[test]
     fn a_subscription_survives_the_round_trip() {
         let topics: SortedSet<Str> = ["a".into(), "b".into()].into();
-        for assignor in [Assignor::Range, Assignor::Sticky, Assignor::CooperativeSticky] {
-            let bytes = encode_subscription(assignor, &topics, &owned(), 7);
+        for user_data in [None, Some(encode_sticky(&owned(), 7))] {
+            let bytes = encode_subscription(&topics, &owned(), 7, user_data, None);
             let member = decode_subscription(&"m".into(), None, &bytes).expect("our own bytes");
             assert_eq!((member.topics, member.owned, member.generation), (topics.clone(), owned(), 7));
         }

@@ -2,13 +2,16 @@
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 use klamm_wire::Uuid;
 
+use super::index::{Index, Plan};
 use super::{ConsumerRecord, OffsetReset, StartAt};
+use crate::NodeRef;
 use klamm_common::epochs::LeaderEpochs;
 use klamm_common::epochs::truncation_offset;
-use klamm_common::sorted::SortedMap;
+use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::Timestamp;
 use klamm_common::types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
@@ -54,17 +57,24 @@ pub(super) struct PartitionState {
     pub(super) buffered: VecDeque<ConsumerRecord>,
     /// Bytes of keys and values in `buffered`.
     pub(super) buffered_bytes: usize,
-    /// A fetch, a lookup or an offset fetch is on its way.
+    /// A lookup or an offset fetch is on its way.
     pub(super) in_flight: bool,
     pub(super) paused: bool,
-    pub(super) high_watermark: Option<Offset>,
+    /// The group takes the partition away: it is treated as paused, whatever the owner says.
+    pub(super) is_revoking: bool,
+    /// The high watermark and the last stable offset of the last fetch.
+    pub(super) marks: Option<(Offset, Offset)>,
     /// Not to be asked for before.
     pub(super) retry_at: Timestamp,
     pub(super) failures: u32,
     /// The replica that the leader has sent this consumer to, and until when: then the leader is asked again.
-    preferred: Option<(BrokerId, Timestamp)>,
+    pub(super) preferred: Option<(BrokerId, Timestamp)>,
     /// A replica has another history than what was read. Only the leader knows whether it lags; it must not send this consumer on.
     pub(super) asks_leader: bool,
+    /// What the index holds for this partition.
+    pub(super) plan: Plan,
+    /// The plan may be outdated.
+    is_changed: bool,
 }
 
 impl PartitionState {
@@ -82,11 +92,14 @@ impl PartitionState {
             buffered_bytes: 0,
             in_flight: false,
             paused: false,
-            high_watermark: None,
+            is_revoking: false,
+            marks: None,
             retry_at: Timestamp::default(),
             failures: 0,
             preferred: None,
             asks_leader: false,
+            plan: Plan::default(),
+            is_changed: true,
         };
         state.seek(serial, start);
         state
@@ -94,7 +107,7 @@ impl PartitionState {
 
     pub(super) fn seek(&mut self, serial: u64, start: StartAt) {
         self.serial = serial;
-        self.buffered.clear();
+        self.buffered = VecDeque::new();
         self.buffered_bytes = 0;
         self.in_flight = false;
         self.leader_epoch = -1;
@@ -140,7 +153,15 @@ impl PartitionState {
             self.forget_epochs();
         }
         self.topic_id = topic_id;
+        self.latest_epoch()
+    }
+
+    pub(super) fn latest_epoch(&self) -> LeaderEpoch {
         self.epochs.latest().unwrap_or(-1)
+    }
+
+    pub(super) fn known_position(&self) -> Option<Offset> {
+        (self.position == Position::At).then_some(self.next)
     }
 
     /// The leader cannot compare: from now on the offset alone says where this consumer is. Whether it said more before.
@@ -171,11 +192,6 @@ impl PartitionState {
         was_handed_out
     }
 
-    /// The replica to read from instead of the leader.
-    pub(super) fn preferred(&self) -> Option<BrokerId> {
-        self.preferred.map(|(id, _)| id)
-    }
-
     pub(super) fn prefer(&mut self, replica: BrokerId, until: Timestamp) {
         self.preferred = Some((replica, until));
     }
@@ -185,38 +201,40 @@ impl PartitionState {
         self.preferred.take().is_some()
     }
 
-    /// Whether the leader is to be asked anew which replica is best.
-    pub(super) fn is_preference_over(&self, now: Timestamp) -> bool {
-        self.preferred.is_some_and(|(_, until)| until <= now)
-    }
-
-    pub(super) fn is_fetchable(&self, now: Timestamp, ahead: usize) -> bool {
-        self.position == Position::At
-            && !self.paused
-            && !self.in_flight
-            && self.buffered_bytes < ahead
-            && self.retry_at <= now
-    }
-
-    /// Takes the oldest buffered record.
-    pub(super) fn hand_out(&mut self) -> Option<ConsumerRecord> {
-        if self.paused {
-            return None;
+    /// Moves the oldest buffered records to `records`, until that has `count`.
+    fn hand_out(&mut self, count: usize, records: &mut Vec<ConsumerRecord>) {
+        let first = records.len();
+        if first == 0 && self.buffered.len() <= count {
+            *records = core::mem::take(&mut self.buffered).into();
+        } else {
+            records.extend(self.buffered.drain(..self.buffered.len().min(count - first)));
         }
-        let record = self.buffered.pop_front()?;
-        assert!(record.offset >= self.next, "records are handed out in order, once");
-        self.buffered_bytes -= held_bytes(&record);
-        self.leader_epoch = record.leader_epoch;
-        // Behind the last record the next one may be further away: a gap left by compaction or a marker.
-        self.next = if self.buffered.is_empty() { self.fetch_offset } else { record.offset + 1 };
-        Some(record)
+        let taken = &records[first..];
+        let Some(last) = taken.last() else { return };
+        assert!(taken[0].offset >= self.next, "records are handed out in order, once");
+        self.leader_epoch = last.leader_epoch;
+        if self.buffered.is_empty() {
+            // Behind the last record the next one may be further away: a gap left by compaction or a marker.
+            (self.next, self.buffered, self.buffered_bytes) = (self.fetch_offset, VecDeque::new(), 0);
+        } else {
+            self.next = last.offset + 1;
+            self.buffered_bytes -= taken.iter().map(held_bytes).sum::<usize>();
+        }
+    }
+
+    fn mark_changed(&mut self, name: &TopicPartition, changed: &mut Vec<TopicPartition>) {
+        if !core::mem::replace(&mut self.is_changed, true) {
+            changed.push(name.clone());
+        }
     }
 }
 
-/// All partitions of a consumer.
+/// All partitions of a consumer. Every mutable access is recorded, and [`Partitions::reindex`] brings the index up to date.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Partitions {
     states: SortedMap<TopicPartition, PartitionState>,
+    index: Index,
+    changed: Vec<TopicPartition>,
     next_serial: u64,
     /// Where the last poll stopped, so that no partition is preferred.
     turn: Option<TopicPartition>,
@@ -230,20 +248,64 @@ impl Partitions {
 
     pub(super) fn add(&mut self, partition: TopicPartition, start: StartAt) {
         let serial = self.serial();
+        self.remove(&partition);
+        self.changed.push(partition.clone());
         self.states.insert(partition, PartitionState::new(serial, start));
     }
 
     pub(super) fn remove(&mut self, partition: &TopicPartition) {
-        self.states.remove(partition);
+        if let Some(mut state) = self.states.remove(partition) {
+            self.index.replace(partition, &mut state.plan, Plan::default());
+        }
     }
 
-    pub(super) fn clear(&mut self) -> Vec<TopicPartition> {
-        core::mem::take(&mut self.states).into_keys().collect()
+    pub(super) fn clear(&mut self) {
+        for (partition, mut state) in core::mem::take(&mut self.states) {
+            self.index.replace(&partition, &mut state.plan, Plan::default());
+        }
+    }
+
+    /// Marks all plans as outdated, because leaders may have changed.
+    pub(super) fn invalidate(&mut self) {
+        self.states.iter_mut().for_each(|(name, state)| state.mark_changed(name, &mut self.changed));
+    }
+
+    /// Replaces the plans that may be outdated.
+    pub(super) fn reindex(&mut self, plan: impl Fn(&TopicPartition, &PartitionState) -> Plan) {
+        for name in self.changed.drain(..) {
+            let Some(state) = self.states.get_mut(&name) else { continue };
+            state.is_changed = false;
+            let new = plan(&name, state);
+            self.index.replace(&name, &mut state.plan, new);
+        }
+    }
+
+    pub(super) fn is_indexed(&self) -> bool {
+        self.changed.is_empty()
+    }
+
+    pub(super) fn index(&self) -> &Index {
+        assert!(self.is_indexed(), "the index is updated before it is read");
+        &self.index
+    }
+
+    /// The partitions whose entry in this broker's fetch session may be outdated since the last call.
+    pub(super) fn take_changed(&mut self, source: &NodeRef) -> SortedSet<TopicPartition> {
+        self.index
+            .sources
+            .get_mut(source)
+            .map(|source| core::mem::take(&mut source.changed))
+            .unwrap_or_default()
+    }
+
+    /// For changes on which no plan depends.
+    pub(super) fn get_unplanned(&mut self, partition: &TopicPartition) -> Option<&mut PartitionState> {
+        self.states.get_mut(partition)
     }
 
     pub(super) fn seek(&mut self, partition: &TopicPartition, start: StartAt) {
         let serial = self.serial();
-        if let Some(state) = self.states.get_mut(partition) {
+        if let Some(state) = self.get_mut(partition) {
             state.seek(serial, start);
         }
     }
@@ -251,7 +313,7 @@ impl Partitions {
     /// Goes on at an offset that was handed out before.
     pub(super) fn rewind(&mut self, partition: &TopicPartition, offset: Offset) {
         let serial = self.serial();
-        let Some(state) = self.states.get_mut(partition) else { return };
+        let Some(state) = self.get_mut(partition) else { return };
         let mut epochs = core::mem::take(&mut state.epochs);
         state.seek(serial, StartAt::Offset(offset));
         // What was read before is known still; the epoch that begins there may be all that is.
@@ -264,12 +326,14 @@ impl Partitions {
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut PartitionState> {
-        self.states.get_mut(partition)
+        let state = self.states.get_mut(partition)?;
+        state.mark_changed(partition, &mut self.changed);
+        Some(state)
     }
 
     /// The state that an answer is about, unless the partition was given up or moved meanwhile.
     pub(super) fn current(&mut self, partition: &TopicPartition, serial: u64) -> Option<&mut PartitionState> {
-        self.states.get_mut(partition).filter(|state| state.serial == serial)
+        self.get_mut(partition).filter(|state| state.serial == serial)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -278,10 +342,6 @@ impl Partitions {
 
     pub(super) fn contains(&self, partition: &TopicPartition) -> bool {
         self.states.contains_key(partition)
-    }
-
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (&TopicPartition, &mut PartitionState)> {
-        self.states.iter_mut()
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &TopicPartition> {
@@ -294,24 +354,15 @@ impl Partitions {
 
     /// Up to `count` records, each partition's in order; begins behind the partition where the last call ended.
     pub(super) fn hand_out(&mut self, count: usize) -> Vec<ConsumerRecord> {
+        assert!(self.is_indexed(), "the index is updated before it is read");
         let mut records = Vec::new();
-        let names: Vec<TopicPartition> = self
-            .states
-            .iter()
-            .filter(|(_, s)| !s.buffered.is_empty())
-            .map(|(name, _)| name.clone())
-            .collect();
-        let first = match &self.turn {
-            Some(last) => names.iter().position(|name| name > last).unwrap_or(0),
-            None => 0,
-        };
-        for step in 0..names.len() {
-            let name = &names[(first + step) % names.len()];
-            let state = self.states.get_mut(name).expect("just listed");
-            while records.len() < count {
-                let Some(record) = state.hand_out() else { break };
-                records.push(record);
-            }
+        let (ready, turn) = (&self.index.ready, self.turn.clone());
+        let after = turn.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
+        let wrapped = turn.iter().flat_map(|last| ready.range::<TopicPartition, _>(..=last));
+        for name in ready.range::<TopicPartition, _>((after, Bound::Unbounded)).chain(wrapped) {
+            let state = self.states.get_mut(name).expect("it is indexed");
+            state.mark_changed(name, &mut self.changed);
+            state.hand_out(count, &mut records);
             if records.len() == count {
                 self.turn = Some(name.clone());
                 break;

@@ -27,10 +27,12 @@ impl PartitionQueue {
         self.batches.iter().map(|batch| batch.records.len()).sum()
     }
 
-    /// Whether the last batch can take `size` more bytes.
-    pub(super) fn has_room(&self, size: usize, config: &ProducerConfig) -> bool {
+    /// Whether the last batch can take `size` more bytes, and reports its outcome in the same way.
+    pub(super) fn has_room(&self, size: usize, reports_batch: bool, config: &ProducerConfig) -> bool {
         let fits = |batch: &Batch| batch.records.is_empty() || batch.size + size <= config.batch_size;
-        self.batches.back().is_some_and(|batch| batch.is_open() && fits(batch))
+        self.batches
+            .back()
+            .is_some_and(|batch| batch.is_open() && batch.report_as.is_some() == reports_batch && fits(batch))
     }
 
     pub(super) fn position(&self, id: BatchId) -> Option<usize> {
@@ -212,8 +214,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::producer::batch::BufferedRecord;
-    use crate::producer::{ProducerRecord, RecordId};
+    use crate::producer::{BorrowedRecord, RecordId};
 
     /// Goal: batches are acknowledged in any order. A broker that answers `NOT_ENOUGH_REPLICAS_AFTER_APPEND` has the batch, and
     /// acknowledges the next one when its replicas are back.
@@ -222,9 +223,7 @@ mod tests {
         let config = ProducerConfig::default();
         let batch = |number: u64| {
             let mut batch = Batch::new(BatchId(number), Timestamp(0), &config);
-            let record = BufferedRecord::new(RecordId(number), ProducerRecord::default(), 0);
-            let size = record.size;
-            batch.push(record, size);
+            batch.push(RecordId(number), &BorrowedRecord::default(), 0);
             batch.sequence = i32::try_from(number).ok();
             batch
         };

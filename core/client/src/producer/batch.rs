@@ -5,40 +5,20 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use klamm_wire::ErrorCode;
-use klamm_wire::batch::{BatchBuilder, Codec};
 
 pub(super) use klamm_wire::batch::HEADER_SIZE;
 
+use super::content::Content;
+use super::extended::{BatchReport, BatchedRecord, BorrowedRecord, Written};
 use super::identity::ProducerIdAndEpoch;
-use super::{Effects, Header, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError};
-use crate::ClientEffect;
+use super::{Effects, ProducerConfig, ProducerOutcome, RecordId, SendError};
+use crate::emit;
 use klamm_common::time::Timestamp;
 use klamm_common::types::{Offset, TopicPartition};
 
 /// Names a batch for as long as the producer lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct BatchId(pub(super) u64);
-
-/// A record of a batch.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct BufferedRecord {
-    /// Its owner's name for it.
-    id: RecordId,
-    timestamp_ms: i64,
-    key: Option<Bytes>,
-    value: Option<Bytes>,
-    headers: Vec<Header>,
-    /// Upper bound of what it takes in the batch.
-    pub(super) size: usize,
-}
-
-impl BufferedRecord {
-    pub(super) fn new(id: RecordId, content: ProducerRecord, wall_ms: i64) -> Self {
-        let size = content.size_upper_bound();
-        let ProducerRecord { timestamp_ms, key, value, headers, .. } = content;
-        Self { id, timestamp_ms: timestamp_ms.unwrap_or(wall_ms), key, value, headers, size }
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
@@ -51,7 +31,10 @@ pub(super) enum State {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Batch {
     pub(super) id: BatchId,
-    pub(super) records: Vec<BufferedRecord>,
+    pub(super) records: Vec<BatchedRecord>,
+    content: Content,
+    /// The partition, if the outcome is one report for the whole batch rather than one for each record.
+    pub(super) report_as: Option<TopicPartition>,
     /// Upper bound of the uncompressed size, header included.
     pub(super) size: usize,
     pub(super) state: State,
@@ -75,6 +58,8 @@ impl Batch {
         Self {
             id,
             records: Vec::new(),
+            content: Content::new(config.compression),
+            report_as: None,
             size: HEADER_SIZE,
             state: State::Queued(Timestamp::default()),
             lingers_until: now.after_ms(i64::from(config.linger_ms)),
@@ -87,11 +72,12 @@ impl Batch {
         }
     }
 
-    pub(super) fn push(&mut self, record: BufferedRecord, size: usize) {
+    pub(super) fn push(&mut self, id: RecordId, record: &BorrowedRecord<'_>, wall_ms: i64) {
         assert!(self.is_open(), "a batch that was sent takes no more records");
-        assert_eq!(record.size, size, "a record's size does not change");
+        let (size, timestamp_ms) = (record.size_upper_bound(), record.timestamp_ms.unwrap_or(wall_ms));
         self.size += size;
-        self.records.push(record);
+        self.content.append(timestamp_ms, record);
+        self.records.push(BatchedRecord { id, timestamp_ms, size });
     }
 
     /// Whether it was never sent.
@@ -125,25 +111,9 @@ impl Batch {
     }
 
     /// The batch as it goes over the wire.
-    pub(super) fn encode(
-        &self,
-        codec: Codec,
-        owner: Option<ProducerIdAndEpoch>,
-        is_transactional: bool,
-    ) -> Bytes {
+    pub(super) fn encode(&mut self, owner: Option<ProducerIdAndEpoch>, is_transactional: bool) -> Bytes {
         assert_eq!(owner.is_some(), self.sequence.is_some(), "exactly idempotent batches carry a sequence");
-        let mut builder = BatchBuilder::new(codec);
-        if let (Some(owner), Some(sequence)) = (owner, self.sequence) {
-            builder = builder.producer(owner.producer_id, owner.producer_epoch, sequence);
-        }
-        if is_transactional {
-            builder = builder.transactional();
-        }
-        for record in &self.records {
-            let (key, value) = (record.key.as_deref(), record.value.as_deref());
-            builder.append(record.timestamp_ms, key, value, &record.headers);
-        }
-        builder.build().expect("the codec is built in and the size is bounded by max.request.size")
+        self.content.seal(owner.zip(self.sequence), is_transactional)
     }
 
     /// Back into the queue after an attempt that may or may not have written it.
@@ -159,6 +129,7 @@ impl Batch {
         assert!(self.records.len() > 1, "one record cannot be split");
         let middle = self.records.len() / 2;
         let mut tail = Self { id: second, records: self.records.split_off(middle), ..self.clone() };
+        (self.content, tail.content) = self.content.split(middle);
         let measured = |batch: &Self| HEADER_SIZE + batch.records.iter().map(|r| r.size).sum::<usize>();
         self.size = measured(&self);
         tail.size = measured(&tail);
@@ -166,7 +137,7 @@ impl Batch {
         VecDeque::from([self, tail])
     }
 
-    /// One outcome per record. With `base_offset` `None` the broker did not tell where they are.
+    /// Reports the records as written. With `base_offset` `None` the broker did not tell where they are.
     pub(super) fn deliver(
         self,
         partition: &TopicPartition,
@@ -174,8 +145,12 @@ impl Batch {
         log_append_time_ms: Option<i64>,
         fx: &mut Effects,
     ) {
+        if self.report_as.is_some() {
+            let result = Ok(Written { base_offset, log_append_time_ms });
+            return fx.push(emit(BatchReport::new(partition.clone(), self.records, result)));
+        }
         for (index, buffered) in (0i64..).zip(self.records) {
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Delivered {
+            fx.push(emit(ProducerOutcome::Delivered {
                 record: buffered.id,
                 partition: partition.clone(),
                 offset: base_offset.map(|base| base + index),
@@ -184,11 +159,15 @@ impl Batch {
         }
     }
 
-    /// One outcome per record.
+    /// Reports the records as failed.
     pub(super) fn fail(self, reason: SendError, maybe_written: bool, fx: &mut Effects) {
+        if let Some(partition) = self.report_as {
+            let result = Err(super::WriteError { reason, maybe_written });
+            return fx.push(emit(BatchReport::new(partition, self.records, result)));
+        }
         for buffered in self.records {
             let record = buffered.id;
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Failed { record, reason, maybe_written }));
+            fx.push(emit(ProducerOutcome::Failed { record, reason, maybe_written }));
         }
     }
 }

@@ -12,8 +12,11 @@
 mod accumulator;
 mod batch;
 mod config;
+mod content;
+mod extended;
 mod identity;
 mod queues;
+mod routes;
 mod sender;
 mod transaction;
 
@@ -25,18 +28,24 @@ use klamm_wire::messages::{InitProducerIdRequest, Request, Response};
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
 use super::cluster::{Cluster, Note};
-use super::partitioner::{StickyPartitioner, partition_for_key};
-use super::{ClientEffect, ClientInput, ClientMachine, ErrorClass};
+use super::metrics::ProducerMetrics;
+use super::{ClientEffect, ClientInput, ClientMachine, ErrorClass, emit};
 use klamm_common::rng::Rng;
 use klamm_common::sorted::SortedMap;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
 use accumulator::PartitionQueue;
-use batch::{Batch, BatchId, BufferedRecord};
+use batch::BatchId;
 pub use config::{Acks, ProducerConfig};
+pub use extended::{
+    BatchReport, BatchedRecord, BorrowedRecord, ExtendedProducer, ProducerAction, ProducerEvent, WriteError,
+    Written,
+};
 use identity::Identity;
 use queues::Queues;
+use routes::Routes;
+pub use routes::TopicHandle;
 pub use transaction::GroupOffsets;
 use transaction::{Step, Transaction};
 
@@ -67,10 +76,7 @@ pub struct ProducerRecord {
 impl ProducerRecord {
     /// Bytes the record takes in a batch at most, varints and deltas included.
     pub fn size_upper_bound(&self) -> usize {
-        const FIXED: usize = 5 + 1 + 10 + 5 + 5 + 5 + 5;
-        let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-        let header = |(name, value): &Header| 10 + name.len() + length(value);
-        FIXED + length(&self.key) + length(&self.value) + self.headers.iter().map(header).sum::<usize>()
+        BorrowedRecord::from(self).size_upper_bound()
     }
 }
 
@@ -199,7 +205,7 @@ const CONCURRENT_WAIT_MS: i64 = 20;
 /// The average number of partitions that [`Producer::check`] visits for each input.
 const PARTITIONS_CHECKED_PER_INPUT: usize = 8;
 
-type Effects = Vec<ClientEffect<ProducerOutcome>>;
+type Effects = Vec<ClientEffect<ProducerEvent>>;
 
 /// What a request of the producer was for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -215,6 +221,24 @@ struct Waiting {
     record: RecordId,
     content: ProducerRecord,
     deadline: Timestamp,
+    /// The outcome is a [`BatchReport`].
+    reports_batch: bool,
+}
+
+impl Waiting {
+    fn fail(self, reason: SendError, fx: &mut Effects) {
+        let Self { record, content, .. } = self;
+        if !self.reports_batch {
+            return fx.push(emit(ProducerOutcome::Failed { record, reason, maybe_written: false }));
+        }
+        let timestamp_ms = content.timestamp_ms.unwrap_or(-1);
+        fx.push(emit(BatchReport {
+            topic: content.topic,
+            partition: content.partition,
+            records: [BatchedRecord { id: record, timestamp_ms, size: 0 }].into(),
+            result: Err(WriteError { reason, maybe_written: false }),
+        }));
+    }
 }
 
 /// A producer. Deterministic: the same inputs and the same seed give the same effects.
@@ -222,7 +246,7 @@ struct Waiting {
 pub struct Producer {
     config: ProducerConfig,
     cluster: Cluster<Tag>,
-    sticky: StickyPartitioner,
+    routes: Routes,
     identity: Identity,
     waiting: SortedMap<Str, VecDeque<Waiting>>,
     partitions: Queues,
@@ -238,6 +262,9 @@ pub struct Producer {
     flushing: u32,
     closing: bool,
     closed: bool,
+    metrics: ProducerMetrics,
+    /// Empty between inputs; kept for its capacity.
+    events: Effects,
 }
 
 impl Producer {
@@ -256,7 +283,7 @@ impl Producer {
         Self {
             config,
             cluster,
-            sticky: StickyPartitioner::default(),
+            routes: Routes::default(),
             identity,
             waiting: SortedMap::new(),
             partitions: Queues::default(),
@@ -268,6 +295,8 @@ impl Producer {
             flushing: 0,
             closing: false,
             closed: false,
+            metrics: ProducerMetrics::default(),
+            events: Vec::new(),
         }
     }
 
@@ -288,13 +317,24 @@ impl Producer {
         &self.cluster.metadata
     }
 
+    /// A snapshot of the metrics.
+    pub fn metrics(&self) -> ProducerMetrics {
+        ProducerMetrics {
+            network: self.cluster.metrics(),
+            buffered_bytes: self.buffered_bytes,
+            ..self.metrics
+        }
+    }
+
     fn on_command(&mut self, now: Now, command: ProducerCommand, fx: &mut Effects) {
         match command {
             ProducerCommand::Send(record, content) => self.on_send(now, record, content, fx),
             ProducerCommand::Flush => self.flushing += 1,
             ProducerCommand::InitTransactions => self.init_transactions(now),
             ProducerCommand::BeginTransaction => self.begin_transaction(fx),
-            ProducerCommand::SendOffsets(offsets) => self.add_offsets(offsets),
+            ProducerCommand::SendOffsets(offsets) => {
+                self.add_offsets(offsets, transaction::OffsetMetadata::new())
+            }
             ProducerCommand::EndTransaction { commits } => self.end_transaction(now, commits),
             ProducerCommand::Close => {
                 self.closing = true;
@@ -304,91 +344,72 @@ impl Producer {
     }
 
     fn on_send(&mut self, now: Now, record: RecordId, content: ProducerRecord, fx: &mut Effects) {
-        let size = content.size_upper_bound();
-        let refusal = if self.closing {
-            Some(SendError::Closed)
-        } else if size + batch::HEADER_SIZE > self.config.max_request_size {
-            Some(SendError::RecordTooLarge)
-        } else if !self.has_room(&content) {
-            Some(SendError::BufferFull)
-        } else {
-            None
+        let topic = self.routes.handle(&content.topic);
+        let borrowed = BorrowedRecord::from(&content);
+        let result = match self.admit(borrowed.size_upper_bound()) {
+            Ok(()) if self.routes.is_known(topic, &self.cluster.metadata) => {
+                self.place(now, topic, record, &borrowed, false)
+            }
+            Ok(()) => return self.wait_for_metadata(now, record, content, false),
+            Err(reason) => Err(reason),
         };
-        let refusal = self.transaction.as_ref().and_then(Transaction::refusal).or(refusal);
-        if let Some(reason) = refusal {
+        if let Err(reason) = result {
             self.lost.get_or_insert(reason);
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Failed { record, reason, maybe_written: false }));
-            return;
+            fx.push(emit(ProducerOutcome::Failed { record, reason, maybe_written: false }));
         }
-        self.buffered_bytes += size;
-        let deadline = now.monotonic.after_ms(i64::from(self.config.max_block_ms));
-        let waiting = Waiting { record, content, deadline };
-        let topic = &waiting.content.topic;
-        // Behind a record of the same topic that waits, it has to wait, too: order per partition is kept.
-        if self.cluster.metadata.usable_topic(topic).is_some() && !self.waiting.contains_key(topic) {
-            self.place(now, waiting, fx);
+    }
+
+    /// Whether a record of this size can be accepted now.
+    fn admit(&self, size: usize) -> Result<(), SendError> {
+        if let Some(reason) = self.transaction.as_ref().and_then(Transaction::refusal) {
+            Err(reason)
+        } else if self.closing {
+            Err(SendError::Closed)
+        } else if size + batch::HEADER_SIZE > self.config.max_request_size {
+            Err(SendError::RecordTooLarge)
+        } else if self.buffered_bytes + size > self.config.buffer_memory {
+            Err(SendError::BufferFull)
         } else {
-            self.cluster.add_topic(topic);
-            self.waiting.entry(topic.clone()).or_default().push_back(waiting);
+            Ok(())
         }
+    }
+
+    /// Keeps a record until its topic is known. All of them are placed at that moment, so none is overtaken.
+    fn wait_for_metadata(
+        &mut self,
+        now: Now,
+        record: RecordId,
+        content: ProducerRecord,
+        reports_batch: bool,
+    ) {
+        self.buffered_bytes += content.size_upper_bound();
+        let deadline = now.monotonic.after_ms(i64::from(self.config.max_block_ms));
+        self.cluster.add_topic(&content.topic);
+        let queue = self.waiting.entry(content.topic.clone()).or_default();
+        queue.push_back(Waiting { record, content, deadline, reports_batch });
     }
 
     /// Moves the records of a topic from waiting into batches, if the topic is known.
     fn assign_partitions(&mut self, now: Now, topic: &Str, fx: &mut Effects) {
-        if self.cluster.metadata.usable_topic(topic).is_none() {
+        let handle = self.routes.handle(topic);
+        if !self.routes.is_known(handle, &self.cluster.metadata) {
             return;
         }
         for waiting in self.waiting.remove(topic).unwrap_or_default() {
-            self.place(now, waiting, fx);
-        }
-    }
-
-    /// Puts a record of a known topic into a batch.
-    fn place(&mut self, now: Now, waiting: Waiting, fx: &mut Effects) {
-        let Some(partition) = self.choose_partition(&waiting.content) else {
-            self.buffered_bytes -= waiting.content.size_upper_bound();
-            self.lost.get_or_insert(SendError::NoSuchPartition);
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Failed {
-                record: waiting.record,
-                reason: SendError::NoSuchPartition,
-                maybe_written: false,
-            }));
-            return;
-        };
-        self.enqueue(now, partition, waiting);
-    }
-
-    fn choose_partition(&mut self, content: &ProducerRecord) -> Option<i32> {
-        let (metadata, rng) = self.cluster.metadata_and_rng();
-        let topic = metadata.usable_topic(&content.topic).expect("checked by the caller");
-        match (content.partition, &content.key) {
-            (Some(partition), _) => topic.partitions.contains_key(&partition).then_some(partition),
-            (None, Some(key)) => Some(partition_for_key(key, topic.partition_count())),
-            (None, None) => {
-                let (bytes, full) = (content.size_upper_bound(), self.config.batch_size);
-                Some(self.sticky.choose(&content.topic, topic, bytes, full, rng))
+            let borrowed = BorrowedRecord::from(&waiting.content);
+            self.buffered_bytes -= borrowed.size_upper_bound();
+            if let Err(reason) = self.place(now, handle, waiting.record, &borrowed, waiting.reports_batch) {
+                self.lost.get_or_insert(reason);
+                waiting.fail(reason, fx);
             }
         }
-    }
-
-    fn enqueue(&mut self, now: Now, partition: i32, waiting: Waiting) {
-        let size = waiting.content.size_upper_bound();
-        let partition = TopicPartition { topic: waiting.content.topic.clone(), partition };
-        let record = BufferedRecord::new(waiting.record, waiting.content, now.wall_ms);
-        self.partitions.append(partition, &self.config, |queue| {
-            if !queue.has_room(size, &self.config) {
-                let id = BatchId(self.next_batch);
-                self.next_batch += 1;
-                queue.batches.push_back(Batch::new(id, now.monotonic, &self.config));
-            }
-            queue.batches.back_mut().expect("there is an open batch").push(record, size);
-        });
     }
 
     fn on_note(&mut self, now: Now, note: Note<Tag>, fx: &mut Effects) {
         match note {
             Note::MetadataUpdated => {
                 self.partitions.invalidate();
+                self.routes.invalidate();
                 let topics: Vec<Str> = self.waiting.keys().cloned().collect();
                 for topic in topics {
                     self.assign_partitions(now, &topic, fx);
@@ -461,13 +482,8 @@ impl Producer {
                 self.buffered_bytes -= expired.content.size_upper_bound();
                 let reason =
                     if hopeless { SendError::Refused(last_error) } else { SendError::NoMetadata(last_error) };
-                let record = expired.record;
                 self.lost.get_or_insert(reason);
-                fx.push(ClientEffect::Outcome(ProducerOutcome::Failed {
-                    record,
-                    reason,
-                    maybe_written: false,
-                }));
+                expired.fail(reason, fx);
             }
         }
         self.waiting.retain(|_, queue| !queue.is_empty());
@@ -480,10 +496,9 @@ impl Producer {
     /// Fails every record that is not written.
     fn fail_all(&mut self, reason: SendError, fx: &mut Effects) {
         for waiting in core::mem::take(&mut self.waiting).into_values().flatten() {
-            let record = waiting.record;
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Failed { record, reason, maybe_written: false }));
+            waiting.fail(reason, fx);
         }
-        for queue in core::mem::take(&mut self.partitions).into_values() {
+        for queue in self.partitions.values_mut().map(core::mem::take) {
             for batch in queue.batches {
                 let maybe_written = batch.is_uncertain();
                 batch.fail(reason, maybe_written, fx);
@@ -498,8 +513,7 @@ impl Producer {
         let reason = SendError::TransactionFailed;
         for waiting in core::mem::take(&mut self.waiting).into_values().flatten() {
             self.buffered_bytes -= waiting.content.size_upper_bound();
-            let record = waiting.record;
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Failed { record, reason, maybe_written: false }));
+            waiting.fail(reason, fx);
         }
         let mut had_sequence = false;
         for batch in self.partitions.values_mut().flat_map(PartitionQueue::take_unsent) {
@@ -516,25 +530,22 @@ impl Producer {
             return; // every record takes some bytes
         }
         for _ in 0..core::mem::take(&mut self.flushing) {
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Flushed));
+            fx.push(emit(ProducerOutcome::Flushed));
         }
         let is_over = self.transaction.as_ref().is_none_or(Transaction::is_over);
         if self.closing && is_over && !self.closed {
             self.closed = true;
             self.cluster.close(fx);
-            fx.push(ClientEffect::Outcome(ProducerOutcome::Closed));
+            fx.push(emit(ProducerOutcome::Closed));
         }
     }
 }
 
-impl ClientMachine for Producer {
-    type Command = ProducerCommand;
-    type Outcome = ProducerOutcome;
-
-    fn handle(&mut self, now: Now, input: ClientInput<ProducerCommand>, fx: &mut Effects) {
+impl Producer {
+    fn step(&mut self, now: Now, input: ClientInput<ProducerAction>, fx: &mut Effects) {
         if self.closed {
             if let ClientInput::Command(command) = input {
-                self.on_command(now, command, fx);
+                self.on_action(now, command, fx);
                 self.maybe_finish(fx);
             }
             return;
@@ -542,7 +553,7 @@ impl ClientMachine for Producer {
         let is_command = matches!(input, ClientInput::Command(_));
         let (mut notes, command) = self.cluster.on_input(now, input, fx);
         if let Some(command) = command {
-            self.on_command(now, command, fx);
+            self.on_action(now, command, fx);
         }
         notes.append(&mut self.cluster.settle(now, fx));
         for note in notes {
@@ -556,6 +567,7 @@ impl ClientMachine for Producer {
         self.advance_transaction(now, fx);
         self.reindex();
         self.maybe_init_producer_id(now, fx);
+        self.reindex();
         self.maybe_send(now, fx);
         self.maybe_finish(fx);
         // The check counts every buffered batch: too much for each record, and with many partitions for each response.
@@ -564,6 +576,23 @@ impl ClientMachine for Producer {
             self.unchecked = 0;
             self.check();
         }
+    }
+}
+
+impl ClientMachine for Producer {
+    type Command = ProducerCommand;
+    type Outcome = ProducerOutcome;
+
+    fn handle(
+        &mut self,
+        now: Now,
+        input: ClientInput<ProducerCommand>,
+        fx: &mut Vec<ClientEffect<ProducerOutcome>>,
+    ) {
+        let mut events = core::mem::take(&mut self.events);
+        self.run(now, input.map(ProducerAction::Command), &mut events);
+        fx.extend(events.drain(..).filter_map(|effect| effect.filter_map(ProducerEvent::into_outcome)));
+        self.events = events;
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {

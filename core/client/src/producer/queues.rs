@@ -39,8 +39,13 @@ pub(super) struct Conditions {
 /// Partitions in the order of a time.
 type Agenda = SortedSet<(Timestamp, TopicPartition)>;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// Where the queue of a partition is kept, so that a record needs no lookup by name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct SlotId(usize);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
 struct Slot {
+    partition: TopicPartition,
     queue: PartitionQueue,
     /// What the index holds for this queue.
     plan: Plan,
@@ -58,10 +63,11 @@ struct Index {
 /// Every mutable access is recorded, and [`Queues::reindex`] brings the index up to date before it is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Queues {
-    slots: SortedMap<TopicPartition, Slot>,
+    slots: Vec<Slot>,
+    ids: SortedMap<TopicPartition, SlotId>,
     index: Index,
     /// Queues whose plan may be outdated.
-    changed: Vec<TopicPartition>,
+    changed: Vec<SlotId>,
     /// The conditions under which the plans were made; `None` if all of them may be outdated.
     planned_under: Option<Conditions>,
 }
@@ -72,43 +78,52 @@ impl Queues {
     }
 
     pub(super) fn get(&self, partition: &TopicPartition) -> Option<&PartitionQueue> {
-        self.slots.get(partition).map(|slot| &slot.queue)
+        self.ids.get(partition).map(|id| &self.slots[id.0].queue)
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut PartitionQueue> {
-        let slot = self.slots.get_mut(partition)?;
-        if self.changed.last() != Some(partition) {
-            self.changed.push(partition.clone());
+        let id = *self.ids.get(partition)?;
+        if self.changed.last() != Some(&id) {
+            self.changed.push(id);
         }
-        Some(&mut slot.queue)
+        Some(&mut self.slots[id.0].queue)
     }
 
     pub(super) fn values(&self) -> impl Iterator<Item = &PartitionQueue> {
-        self.slots.values().map(|slot| &slot.queue)
+        self.slots.iter().map(|slot| &slot.queue)
     }
 
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut PartitionQueue> {
-        self.changed.extend(self.slots.keys().cloned());
-        self.slots.values_mut().map(|slot| &mut slot.queue)
+        self.changed.extend((0..self.slots.len()).map(SlotId));
+        self.slots.iter_mut().map(|slot| &mut slot.queue)
     }
 
-    pub(super) fn into_values(self) -> impl Iterator<Item = PartitionQueue> {
-        self.slots.into_values().map(|slot| slot.queue)
+    /// The slot of a partition, which stays valid for the life of the producer.
+    pub(super) fn slot(&mut self, partition: TopicPartition) -> SlotId {
+        *self.ids.entry(partition.clone()).or_insert_with(|| {
+            self.slots.push(Slot { partition, queue: PartitionQueue::default(), plan: Plan::default() });
+            SlotId(self.slots.len() - 1)
+        })
+    }
+
+    /// Whether no queue has changed since the index was updated.
+    pub(super) fn is_indexed(&self) -> bool {
+        self.changed.is_empty()
     }
 
     /// Lets `append` add a record. Most records only grow a batch that stays open, which changes no plan.
     pub(super) fn append(
         &mut self,
-        partition: TopicPartition,
+        id: SlotId,
         config: &ProducerConfig,
-        append: impl FnOnce(&mut PartitionQueue),
+        append: impl FnOnce(&TopicPartition, &mut PartitionQueue),
     ) {
-        let queue = &mut self.slots.entry(partition.clone()).or_default().queue;
+        let Slot { partition, queue, .. } = &mut self.slots[id.0];
         let batches = queue.batches.len();
-        append(queue);
+        append(partition, queue);
         let is_full = queue.batches.back().is_some_and(|batch| batch.size >= config.batch_size);
         if is_full || queue.batches.len() != batches {
-            self.changed.push(partition);
+            self.changed.push(id);
         }
     }
 
@@ -125,12 +140,12 @@ impl Queues {
     ) {
         if self.planned_under.replace(conditions) != Some(conditions) {
             // The plan of an empty queue depends on no condition.
-            self.changed.extend(self.index.expiry.iter().map(|(_, partition)| partition.clone()));
+            self.changed.extend(self.index.expiry.iter().map(|(_, partition)| self.ids[partition]));
         }
-        while let Some(partition) = self.changed.pop() {
-            let slot = self.slots.get_mut(&partition).expect("queues are only removed all together");
-            let new = plan(&partition, &slot.queue);
-            self.index.replace(&partition, &mut slot.plan, new);
+        while let Some(id) = self.changed.pop() {
+            let slot = &mut self.slots[id.0];
+            let new = plan(&slot.partition, &slot.queue);
+            self.index.replace(&slot.partition, &mut slot.plan, new);
         }
     }
 
@@ -165,9 +180,9 @@ impl Queues {
     /// Asserts that the index equals one that is built from nothing.
     pub(super) fn check(&self, plan: impl Fn(&TopicPartition, &PartitionQueue) -> Plan) {
         let mut expected = Index::default();
-        for (partition, slot) in &self.slots {
-            slot.queue.check();
-            expected.replace(partition, &mut Plan::default(), plan(partition, &slot.queue));
+        for Slot { partition, queue, .. } in &self.slots {
+            queue.check();
+            expected.replace(partition, &mut Plan::default(), plan(partition, queue));
         }
         assert!(*self.index() == expected, "the index follows the queues");
     }
@@ -223,8 +238,8 @@ mod tests {
     use core::cell::Cell;
 
     use super::*;
-    use crate::producer::batch::{Batch, BatchId, BufferedRecord};
-    use crate::producer::{ProducerRecord, RecordId};
+    use crate::producer::batch::{Batch, BatchId};
+    use crate::producer::{BorrowedRecord, RecordId};
 
     /// Goal: a record makes the producer look at its own partition at most, however many others have batches.
     #[test]
@@ -238,13 +253,12 @@ mod tests {
         let mut queues = Queues::default();
         for number in 0..5_000_u16 {
             let partition = TopicPartition { topic: "t".into(), partition: i32::from(number % 1_000) };
-            queues.append(partition, &config, |queue| {
+            let slot = queues.slot(partition);
+            queues.append(slot, &config, |_, queue| {
                 if queue.batches.is_empty() {
                     queue.batches.push_back(Batch::new(BatchId(number.into()), Timestamp(0), &config));
                 }
-                let record = BufferedRecord::new(RecordId(number.into()), ProducerRecord::default(), 0);
-                let size = record.size;
-                queue.batches[0].push(record, size);
+                queue.batches[0].push(RecordId(number.into()), &BorrowedRecord::default(), 0);
             });
             queues.reindex(Conditions::default(), plan);
         }

@@ -71,15 +71,19 @@ impl Producer {
         partitions.reindex(conditions, |partition, queue| planner.plan(partition, queue));
     }
 
+    /// Requests metadata if a batch has no leader. Such a batch has no deadline, so this cannot wait until it is due.
+    pub(super) fn find_leaders(&mut self) {
+        if self.partitions.leaders().next().is_some_and(|(leader, _)| leader.is_none()) {
+            self.cluster.refresh_metadata();
+        }
+    }
+
     /// Sends what is ready to every leader that can take it.
     pub(super) fn maybe_send(&mut self, now: Now, fx: &mut Effects) {
+        self.find_leaders();
         let due = self.partitions.leaders().filter(|(_, at)| *at <= now.monotonic);
-        let leaders: Vec<Option<NodeRef>> = due.map(|(leader, _)| leader.cloned()).collect();
+        let leaders: Vec<NodeRef> = due.filter_map(|(leader, _)| leader.cloned()).collect();
         for leader in leaders {
-            let Some(leader) = leader else {
-                self.cluster.refresh_metadata();
-                continue;
-            };
             while self.cluster.is_ready(now, &leader, fx)
                 && self.cluster.in_flight(&leader) < self.config.max_in_flight
             {
@@ -164,8 +168,12 @@ impl Producer {
         let queue = self.partitions.get_mut(partition).expect("it was ready");
         let id = queue.take_next(&self.identity);
         let owner = queue.identity.filter(|_| self.identity.is_enabled());
-        let batch = &queue.batches[queue.position(id).expect("just taken")];
-        let encoded = batch.encode(self.config.compression, owner, self.transaction.is_some());
+        let index = queue.position(id).expect("just taken");
+        let batch = &mut queue.batches[index];
+        let encoded = batch.encode(owner, self.transaction.is_some());
+        self.metrics.batches_sent += 1;
+        self.metrics.batches_retried += u64::from(batch.attempts > 1);
+        self.metrics.bytes_sent += encoded.len() as u64;
         let data = PartitionProduceData { index: partition.partition, records: Some(Records::from(encoded)) };
         (id, data)
     }

@@ -202,6 +202,15 @@ impl ShareConsumer {
         }
     }
 
+    /// A snapshot of the metrics.
+    pub fn metrics(&self) -> crate::metrics::ShareMetrics {
+        crate::metrics::ShareMetrics {
+            network: self.cluster.metrics(),
+            records_buffered: self.buffered.len(),
+            records_undecided: self.undecided.len(),
+        }
+    }
+
     fn on_command(&mut self, now: Now, command: ShareCommand, fx: &mut Effects) {
         match command {
             ShareCommand::Subscribe(topics) => {

@@ -23,7 +23,7 @@ enum Verdict {
 impl Step {
     /// Kafka: the handlers in `TransactionManager`.
     fn verdict(&self, code: ErrorCode) -> Verdict {
-        let is_about_group = matches!(self, Self::AddOffsets(_) | Self::CommitOffsets(_));
+        let is_about_group = matches!(self, Self::AddOffsets(_) | Self::CommitOffsets(..));
         match code {
             ErrorCode::NONE => Verdict::Done,
             ErrorCode::OPERATION_NOT_ATTEMPTED => Verdict::Again,
@@ -45,6 +45,7 @@ impl Step {
                 Verdict::Abort
             }
             code if ErrorClass::of(code).is_retriable() => Verdict::Again,
+            ErrorCode::OFFSET_METADATA_TOO_LARGE => Verdict::Abort,
             // What is wrong with a partition is no fault of the producer.
             ErrorCode::INVALID_TOPIC_EXCEPTION if matches!(self, Self::AddPartitions(_)) => Verdict::Abort,
             _ => Verdict::Die,
@@ -137,9 +138,9 @@ impl Producer {
             }
             (Step::AddPartitions(partitions), _) => transaction.partitions.extend(partitions),
             (Step::AddOffsets(group), _) => drop(transaction.groups.insert(group)),
-            (Step::CommitOffsets(offsets), _) => {
+            (Step::CommitOffsets(offsets, metadata), _) => {
                 // If the transaction has failed meanwhile, nothing waits any more.
-                if transaction.offsets.front() == Some(&offsets) {
+                if transaction.offsets.front() == Some(&(offsets, metadata)) {
                     transaction.offsets.pop_front();
                 }
             }

@@ -18,7 +18,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use klamm_wire::{ErrorCode, Str};
 
 use super::{Effects, Producer, ProducerConfig, ProducerOutcome, SendError};
-use crate::ClientEffect;
+use crate::emit;
 use klamm_common::sorted::SortedSet;
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
@@ -63,6 +63,9 @@ enum State {
     Dead,
 }
 
+/// The metadata to store with committed offsets.
+pub(super) type OffsetMetadata = BTreeMap<TopicPartition, Str>;
+
 /// One request to a coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -72,7 +75,7 @@ pub(super) enum Step {
     /// The offsets of this group become part of the transaction (version 1).
     AddOffsets(Str),
     /// To the coordinator of the group.
-    CommitOffsets(GroupOffsets),
+    CommitOffsets(GroupOffsets, OffsetMetadata),
     End {
         commits: bool,
     },
@@ -90,7 +93,7 @@ pub(super) struct Transaction {
     /// Groups whose offsets the coordinator has taken in (version 1).
     groups: SortedSet<Str>,
     /// Not yet written, in order.
-    offsets: VecDeque<GroupOffsets>,
+    offsets: VecDeque<(GroupOffsets, OffsetMetadata)>,
     /// Some broker may know of the transaction, so it has to be ended.
     is_known: bool,
     /// The next transaction needs a new epoch.
@@ -222,7 +225,7 @@ impl Producer {
             State::Ready => transaction.state = State::Open,
             State::Asking(None) if !transaction.is_begun => transaction.is_begun = true,
             State::Dead => {}
-            State::New => fx.push(ClientEffect::Outcome(ProducerOutcome::TransactionFailed {
+            State::New => fx.push(emit(ProducerOutcome::TransactionFailed {
                 error: ErrorCode::INVALID_TXN_STATE,
                 is_fatal: false,
                 maybe_committed: false,
@@ -232,11 +235,11 @@ impl Producer {
     }
 
     /// The owner wants these offsets to be committed with the transaction.
-    pub(super) fn add_offsets(&mut self, offsets: GroupOffsets) {
+    pub(super) fn add_offsets(&mut self, offsets: GroupOffsets, metadata: OffsetMetadata) {
         let transaction = self.transaction();
         let is_open = transaction.state == State::Open || transaction.waits_to_open();
         if is_open && !offsets.offsets.is_empty() {
-            transaction.offsets.push_back(offsets);
+            transaction.offsets.push_back((offsets, metadata));
         }
     }
 
@@ -308,11 +311,7 @@ impl Producer {
             transaction.deadline = None;
             transaction.offsets.clear();
             let maybe_committed = core::mem::take(&mut transaction.maybe_committed);
-            fx.push(ClientEffect::Outcome(ProducerOutcome::TransactionFailed {
-                error,
-                is_fatal: false,
-                maybe_committed,
-            }));
+            fx.push(emit(ProducerOutcome::TransactionFailed { error, is_fatal: false, maybe_committed }));
         }
     }
 
@@ -328,11 +327,7 @@ impl Producer {
         transaction.deadline = None;
         transaction.offsets.clear();
         self.fail_all(SendError::TransactionFailed, fx);
-        fx.push(ClientEffect::Outcome(ProducerOutcome::TransactionFailed {
-            error,
-            is_fatal: true,
-            maybe_committed,
-        }));
+        fx.push(emit(ProducerOutcome::TransactionFailed { error, is_fatal: true, maybe_committed }));
     }
 
     /// Drops what will never be sent, and gives up what takes too long.
@@ -378,7 +373,7 @@ impl Producer {
             None => ProducerOutcome::Initialized,
             Some(committed) => ProducerOutcome::TransactionEnded { committed },
         };
-        fx.push(ClientEffect::Outcome(outcome));
+        fx.push(emit(outcome));
         if core::mem::take(&mut self.transaction().is_begun) {
             self.transaction().state = State::Open;
         }

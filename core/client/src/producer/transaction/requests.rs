@@ -12,7 +12,7 @@ use klamm_wire::messages::{
 };
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
-use super::{GroupOffsets, State, Step};
+use super::{GroupOffsets, OffsetMetadata, State, Step};
 use crate::cluster::Coordinated;
 use crate::producer::identity::ProducerIdAndEpoch;
 use crate::producer::{Effects, Producer, Tag};
@@ -33,7 +33,7 @@ impl Step {
             Self::Init => ApiKey::InitProducerId,
             Self::AddPartitions(_) => ApiKey::AddPartitionsToTxn,
             Self::AddOffsets(_) => ApiKey::AddOffsetsToTxn,
-            Self::CommitOffsets(_) => ApiKey::TxnOffsetCommit,
+            Self::CommitOffsets(..) => ApiKey::TxnOffsetCommit,
             Self::End { .. } => ApiKey::EndTxn,
         }
     }
@@ -45,7 +45,7 @@ impl Step {
             Self::Init => 5,
             Self::AddPartitions(_) => LAST_ADD_OF_CLIENTS,
             Self::AddOffsets(_) => 4,
-            Self::CommitOffsets(_) | Self::End { .. } => 4 + i16::from(is_implicit),
+            Self::CommitOffsets(..) | Self::End { .. } => 4 + i16::from(is_implicit),
         }
     }
 }
@@ -54,7 +54,7 @@ impl Producer {
     /// Whom a step is asked of.
     pub(super) fn coordinated(&self, step: &Step) -> Coordinated {
         match step {
-            Step::CommitOffsets(offsets) => Coordinated::Group(offsets.group_id.clone()),
+            Step::CommitOffsets(offsets, _) => Coordinated::Group(offsets.group_id.clone()),
             _ => Coordinated::Transaction(self.transaction.as_ref().expect("it takes steps").id.clone()),
         }
     }
@@ -76,10 +76,10 @@ impl Producer {
                 if !self.partitions.held().is_empty() {
                     return Some(Step::AddPartitions(self.partitions.held().clone()));
                 }
-                if let Some(offsets) = transaction.offsets.front() {
+                if let Some((offsets, metadata)) = transaction.offsets.front() {
                     let is_part = transaction.is_implicit() || transaction.groups.contains(&offsets.group_id);
                     return Some(match is_part {
-                        true => Step::CommitOffsets(offsets.clone()),
+                        true => Step::CommitOffsets(offsets.clone(), metadata.clone()),
                         false => Step::AddOffsets(offsets.group_id.clone()),
                     });
                 }
@@ -169,7 +169,7 @@ impl Producer {
                 let group_id = group_id.clone();
                 AddOffsetsToTxnRequest { transactional_id, producer_id, producer_epoch, group_id }.into()
             }
-            Step::CommitOffsets(offsets) => {
+            Step::CommitOffsets(offsets, metadata) => {
                 let names_member = version >= OFFSETS_NAME_MEMBER;
                 TxnOffsetCommitRequest {
                     transactional_id,
@@ -179,7 +179,7 @@ impl Producer {
                     generation_id: if names_member { offsets.generation } else { -1 },
                     member_id: if names_member { offsets.member_id.clone() } else { Str::default() },
                     group_instance_id: offsets.instance_id.clone().filter(|_| names_member),
-                    topics: offset_topics(offsets),
+                    topics: offset_topics(offsets, metadata),
                 }
                 .into()
             }
@@ -201,14 +201,14 @@ impl Producer {
     }
 }
 
-fn offset_topics(offsets: &GroupOffsets) -> Vec<TxnOffsetCommitRequestTopic> {
+fn offset_topics(offsets: &GroupOffsets, metadata: &OffsetMetadata) -> Vec<TxnOffsetCommitRequestTopic> {
     let mut topics: SortedMap<Str, Vec<TxnOffsetCommitRequestPartition>> = SortedMap::new();
     for (name, (offset, leader_epoch)) in &offsets.offsets {
         topics.entry(name.topic.clone()).or_default().push(TxnOffsetCommitRequestPartition {
             partition_index: name.partition,
             committed_offset: *offset,
             committed_leader_epoch: *leader_epoch,
-            committed_metadata: Some(Str::default()),
+            committed_metadata: Some(metadata.get(name).cloned().unwrap_or_default()),
         });
     }
     let topic = |(name, partitions)| TxnOffsetCommitRequestTopic { name, partitions };

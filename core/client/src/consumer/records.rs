@@ -1,0 +1,150 @@
+//! Records out of fetched batches.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use klamm_wire::batch::{BatchError, BatchView, Batches, ControlRecordType};
+use klamm_wire::messages::fetch_response::AbortedTransaction;
+
+use super::ConsumerRecord;
+use super::subscription::held_bytes;
+use klamm_common::sorted::SortedSet;
+use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
+
+/// What the batches of one partition hold from an offset on.
+pub(super) struct Read {
+    pub(super) records: VecDeque<ConsumerRecord>,
+    /// Epoch and base offset of each.
+    pub(super) batches: Vec<(LeaderEpoch, Offset)>,
+    pub(super) next_offset: Offset,
+}
+
+/// Reads whole batches: drops what lies below `from`, control records and aborted transactions.
+///
+/// The next offset follows the last *batch*, not the last record: compaction and markers leave gaps. A batch that
+/// cannot be read ends it, with what came before intact. So does the first batch that exceeds `budget`.
+pub(super) fn read_records(
+    name: &TopicPartition,
+    from: Offset,
+    bytes: Bytes,
+    aborted: &[AbortedTransaction],
+    (limit, budget): (usize, usize),
+) -> (Read, Option<BatchError>) {
+    let mut read = Read { records: VecDeque::new(), batches: Vec::new(), next_offset: from };
+    let mut filter = AbortFilter::new(aborted);
+    let mut decoded = 0;
+    for batch in Batches::new(bytes) {
+        let before = read.records.len();
+        let outcome = batch.and_then(|batch| {
+            batch.verify_crc()?;
+            if batch.last_offset() < from {
+                return Ok(());
+            }
+            if filter.lets_through(&batch, limit)? {
+                read_batch(name, from, &batch, limit, &mut read.records)?;
+            }
+            read.batches.push((batch.partition_leader_epoch(), batch.base_offset()));
+            read.next_offset = batch.last_offset() + 1;
+            Ok(())
+        });
+        if let Err(error) = outcome {
+            return (read, Some(error));
+        }
+        if budget < usize::MAX {
+            decoded += read.records.range(before..).map(held_bytes).sum::<usize>();
+            if decoded > budget {
+                break;
+            }
+        }
+    }
+    (read, None)
+}
+
+/// All records from an offset on, of whole batches; what cannot be read ends them.
+pub(crate) fn read_all(
+    name: &TopicPartition,
+    from: Offset,
+    bytes: Bytes,
+    limit: usize,
+) -> (VecDeque<ConsumerRecord>, Option<BatchError>) {
+    let (read, error) = read_records(name, from, bytes, &[], (limit, usize::MAX));
+    (read.records, error)
+}
+
+fn read_batch(
+    name: &TopicPartition,
+    from: Offset,
+    batch: &BatchView,
+    limit: usize,
+    records: &mut VecDeque<ConsumerRecord>,
+) -> Result<(), BatchError> {
+    let header = batch.header();
+    let is_log_append_time = batch.is_log_append_time();
+    // The count is not trusted beyond the size of the batch.
+    records.reserve(usize::try_from(header.records_count).unwrap_or(0).min(batch.len()));
+    let before = records.len();
+    for record in batch.records_decompressed(limit)? {
+        let record = match record {
+            Ok(record) => record,
+            Err(error) => {
+                records.truncate(before); // a batch is handed out whole or not at all
+                return Err(error);
+            }
+        };
+        let offset = header.base_offset + i64::from(record.offset_delta);
+        if offset < from {
+            continue;
+        }
+        records.push_back(ConsumerRecord {
+            partition: name.clone(),
+            offset,
+            leader_epoch: header.partition_leader_epoch,
+            timestamp_ms: match is_log_append_time {
+                true => header.max_timestamp,
+                false => header.base_timestamp.wrapping_add(record.timestamp_delta),
+            },
+            is_log_append_time,
+            key: record.key,
+            value: record.value,
+            headers: record.headers,
+        });
+    }
+    Ok(())
+}
+
+/// Hides aborted transactions: a producer's batches from the first offset of the transaction to its abort marker.
+struct AbortFilter<'a> {
+    /// Not reached yet, by first offset.
+    ahead: Vec<&'a AbortedTransaction>,
+    /// Producers whose transaction is being hidden.
+    hidden: SortedSet<i64>,
+}
+
+impl<'a> AbortFilter<'a> {
+    fn new(aborted: &'a [AbortedTransaction]) -> Self {
+        let mut ahead: Vec<&AbortedTransaction> = aborted.iter().collect();
+        ahead.sort_by_key(|aborted| core::cmp::Reverse(aborted.first_offset));
+        Self { ahead, hidden: SortedSet::new() }
+    }
+
+    fn lets_through(&mut self, batch: &BatchView, limit: usize) -> Result<bool, BatchError> {
+        while self.ahead.last().is_some_and(|aborted| aborted.first_offset <= batch.last_offset()) {
+            let reached = self.ahead.pop().expect("there is a last one");
+            self.hidden.insert(reached.producer_id);
+        }
+        if batch.is_control() {
+            if is_abort_marker(batch, limit)? {
+                self.hidden.remove(&batch.producer_id());
+            }
+            return Ok(false);
+        }
+        Ok(!(batch.is_transactional() && self.hidden.contains(&batch.producer_id())))
+    }
+}
+
+fn is_abort_marker(batch: &BatchView, limit: usize) -> Result<bool, BatchError> {
+    let Some(marker) = batch.records_decompressed(limit)?.next().transpose()? else { return Ok(false) };
+    let kind = marker.key.as_ref().and_then(|key| ControlRecordType::of_key(key).ok()).flatten();
+    Ok(kind == Some(ControlRecordType::Abort))
+}
