@@ -201,6 +201,8 @@ points! {
     DirectoryLost = "log-dir-lost",
     /// A node with several log directories has started.
     SeveralDirectories = "several-log-dirs",
+    /// A start has copied records from the journal into their segments.
+    JournalReplayed = "journal-replayed",
     /// A segment was closed and a new one begun.
     SegmentRolled = "segment-rolled",
     /// An operator has asked for preferred leaders and got some.

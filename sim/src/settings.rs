@@ -18,6 +18,10 @@ const ISSUER: &str = "applies to Kerberos or OAuth, whose servers the simulator 
 const EXEMPT: &[(&str, &str)] = &[
     ("klamm.connection.requests.max", ADAPTER),
     ("klamm.http.", HTTP),
+    (
+        "klamm.journal.bytes",
+        "a setting of the driver; half of the runs have a small journal, see the point journal-replayed",
+    ),
     ("klamm.log.file.bytes", "applies to the broker's log file, which the simulator does not write"),
     ("klamm.metrics.groups.max", HTTP),
     ("max.connections", ADAPTER),

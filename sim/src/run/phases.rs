@@ -39,6 +39,10 @@ fn set_up(world: &mut World, plan: &Plan) {
     }
     for (node, machine) in plan.machines.iter().enumerate() {
         world.prepare_disk(node, machine.format.as_ref().map(|format| format.directory), machine.files());
+        if let Some(journal) = plan.journal() {
+            let seeds = crate::random::Stream::numbered(plan.luck, "journal salts", node as u64);
+            world.machines[node].disk.use_journal(journal, seeds);
+        }
         world.machines[node].disk.spares_metadata = plan.spares_metadata();
     }
     world.set_voters(&plan.first_voters);

@@ -10,6 +10,7 @@ mod config;
 mod copies;
 mod focus;
 mod groups;
+mod journal;
 mod lifetimes;
 mod limits;
 mod logins;

@@ -26,6 +26,9 @@ impl fmt::Display for Plan {
             writeln!(f, "  voters {place} in the log: at first {}", voters.join(" "))?;
         }
         self.show_bounds(f)?;
+        if let Some(journal) = self.journal() {
+            writeln!(f, "  journal: {} bytes", journal.bytes())?;
+        }
         let (low, high) = network.latency;
         let frames = if network.encode { "frames" } else { "values" };
         writeln!(f, "  network: {} to {} µs, {frames}", low / 1000, high / 1000)?;

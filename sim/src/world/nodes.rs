@@ -230,6 +230,9 @@ impl World {
         let astray = self.machines[index].disk.take_astray();
         astray.into_iter().for_each(|data| self.ledger.gone_astray(data));
         self.note_damaged_files(index);
+        if self.machines[index].disk.take_replayed_bytes() > 0 {
+            self.hit(Point::JournalReplayed);
+        }
         if let Some((op, result)) = answer {
             if result.is_ok() {
                 self.replicas.on_done(index, &op);
