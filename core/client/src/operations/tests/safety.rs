@@ -100,17 +100,19 @@ fn missing_information_is_a_reason() {
     let check = StopCheck::new(2, Some(&live), all.clone());
     assert_eq!(check.reasons([healthy]), []);
     assert_eq!(codes(&StopCheck::new(2, None, all.clone()).reasons([healthy])), ["no_active_controller"]);
-    assert_eq!(
-        codes(&StopCheck { metadata_end: Some(49), ..check.clone() }.reasons([healthy])),
-        ["stale_metadata"]
-    );
-    assert_eq!(codes(&StopCheck { hidden_topics: 1, ..check.clone() }.reasons([healthy])), ["hidden_topics"]);
+    let changed = |change: fn(&mut StopCheck<'_>)| {
+        let mut changed = check.clone();
+        change(&mut changed);
+        changed
+    };
+    assert_eq!(codes(&changed(|it| it.metadata_end = Some(49)).reasons([healthy])), ["stale_metadata"]);
+    assert_eq!(codes(&changed(|it| it.hidden_topics = 1).reasons([healthy])), ["hidden_topics"]);
     assert_eq!(
         codes(&check.reasons([PartitionView { min_insync_replicas: None, ..healthy }])),
         ["unknown_min_isr"]
     );
     assert_eq!(codes(&check.reasons([PartitionView { isr: &[], elr: &[2], ..healthy }])), ["offline"]);
-    let restarted = StopCheck { silent_brokers: BTreeSet::from([3]), ..check.clone() };
+    let restarted = changed(|it| it.silent_brokers = BTreeSet::from([3]));
     assert_eq!(restarted.reasons([healthy]), [Reason::UnresponsiveBrokers(vec![3])]);
 
     let mut new_leader = live.clone();
