@@ -150,12 +150,17 @@ impl Broker {
     }
 
     /// A node on a disk that a life before has left.
-    pub fn on(config: Config, mut disk: MemoryDisk) -> Self {
+    pub fn on(config: Config, disk: MemoryDisk) -> Self {
+        Self::starting_at(config, disk, Now { monotonic: Timestamp(1), wall_ms: 1_700_000_000_000 })
+    }
+
+    /// The same, at a later time, from which the node's timers count.
+    pub fn starting_at(config: Config, mut disk: MemoryDisk, now: Now) -> Self {
         disk.lives += 1;
         let mut broker = Self {
             node: Node::new(config, 6 + disk.lives),
             disk,
-            now: Now { monotonic: Timestamp(1), wall_ms: 1_700_000_000_000 },
+            now,
             waiting: VecDeque::new(),
             disk_answers: true,
             replies: BTreeMap::new(),

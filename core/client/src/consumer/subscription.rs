@@ -376,3 +376,50 @@ impl Partitions {
 pub(super) fn held_bytes(record: &ConsumerRecord) -> usize {
     record.payload_bytes() + size_of::<ConsumerRecord>()
 }
+
+#[cfg(test)]
+mod tests {
+    use core::cell::Cell;
+
+    use super::*;
+
+    /// Goal: a poll looks only at the partitions that it returns records of, and takes them in turn.
+    #[test]
+    fn a_poll_replans_only_the_partitions_that_it_reads() {
+        let at = |partition| TopicPartition { topic: "t".into(), partition };
+        let planned = Cell::new(0);
+        let plan = |_: &TopicPartition, state: &PartitionState| {
+            planned.set(planned.get() + 1);
+            Plan { ready_bytes: state.buffered_bytes, ..Plan::default() }
+        };
+        let mut partitions = Partitions::default();
+        (0..1_000).for_each(|partition| partitions.add(at(partition), StartAt::Offset(0)));
+        for (partition, offset) in [(3, 0), (3, 1), (900, 0), (900, 1)] {
+            let record = ConsumerRecord {
+                partition: at(partition),
+                offset,
+                leader_epoch: 0,
+                timestamp_ms: 0,
+                is_log_append_time: false,
+                key: None,
+                value: None,
+                headers: Vec::new(),
+            };
+            let state = partitions.get_mut(&at(partition)).expect("it is assigned");
+            (state.buffered_bytes, state.fetch_offset) =
+                (state.buffered_bytes + held_bytes(&record), offset + 1);
+            state.buffered.push_back(record);
+        }
+        partitions.reindex(plan);
+        assert_eq!(planned.replace(0), 1_000);
+        let mut polled = Vec::new();
+        for _ in 0..10 {
+            polled.extend(
+                partitions.hand_out(1).iter().map(|record| (record.partition.partition, record.offset)),
+            );
+            partitions.reindex(plan);
+        }
+        assert_eq!(polled, [(3, 0), (900, 0), (3, 1), (900, 1)]);
+        assert_eq!((planned.get(), partitions.index().ready_bytes), (4, 0));
+    }
+}

@@ -80,3 +80,38 @@ impl PartialEq for Content {
 }
 
 impl Eq for Content {}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec::Vec;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::for_all::for_all;
+
+    /// Goal: a batch that is sent again with another sequence, or in halves, equals one that was built that way.
+    #[test]
+    fn restamping_and_splitting_equal_building() {
+        let record = (0..1_000_000i64, prop::option::of(prop::collection::vec(any::<u8>(), 0..9)));
+        for_all((prop::collection::vec(record, 2..6), 0..100i32), |(records, sequence)| {
+            let headers = [("h".into(), None)];
+            let build = |records: &[(i64, Option<Vec<u8>>)]| {
+                let mut content = Content::new(Codec::None);
+                for (timestamp_ms, value) in records {
+                    let record =
+                        BorrowedRecord { value: value.as_deref(), headers: &headers, ..Default::default() };
+                    content.append(*timestamp_ms, &record);
+                }
+                content
+            };
+            let owner = |producer_epoch, sequence| {
+                Some((ProducerIdAndEpoch { producer_id: 7, producer_epoch }, sequence))
+            };
+            let mut sent = build(&records);
+            sent.seal(owner(0, 50), true);
+            assert_eq!(sent.seal(owner(1, sequence), true), build(&records).seal(owner(1, sequence), true));
+            assert_eq!(sent.split(1), (build(&records[..1]), build(&records[1..])));
+        });
+    }
+}
