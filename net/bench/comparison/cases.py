@@ -23,7 +23,7 @@ class Case:
     #: Kafka flushes each batch before it responds, as `synced` does; otherwise it never flushes.
     kafka_flushes: bool = False
     #: The size of one produce measurement.
-    megabytes: int = 200
+    megabytes: int = 160
     #: Processes, each a broker and a controller. This is also the replication factor.
     brokers: int = 1
     #: Additional connections that are almost idle.
@@ -58,7 +58,7 @@ class Case:
 
 def default(name: str, **fields) -> Case:
     """A case with default settings everywhere, and Kafka's Java client."""
-    return Case(name, defaults=True, flush="synced", client="java", **fields)
+    return Case(name, defaults=True, flush="synced", client="java", **{"megabytes": 120, **fields})
 
 
 CASES = [

@@ -16,6 +16,8 @@ from harness.broker import BrokerError
 
 #: The longest paced run, in seconds, and the most bytes that one consume measurement reads.
 PACED_SECONDS, CONSUMED_BYTES_MAX = 2, 800_000_000
+#: How long a new topic may take to be served.
+LEADERS_SECONDS_MAX = 90
 #: Makes the names of topics unique.
 TOPIC_NUMBERS = itertools.count(1)
 #: How often a client that does little says something: the interval of a group member's heartbeats.
@@ -109,7 +111,16 @@ class Workload:
                     raise
                 time.sleep(0.5)
         self.topics.append(topic)
+        self.await_leaders(topic)
         return topic
+
+    def await_leaders(self, topic):
+        """Waits until every partition is served. An idempotent producer whose first batch comes too early can be stuck for minutes."""
+        deadline = time.monotonic() + LEADERS_SECONDS_MAX
+        while any(partition["high_watermark"] is None for partition in finish(self.klamm.run("topic", "describe", topic))[0]["partitions"]):
+            if time.monotonic() > deadline:
+                raise BrokerError(f"the partitions of {topic} are not served after {LEADERS_SECONDS_MAX} s")
+            time.sleep(0.2)
 
     def delete_topics(self):
         """Deletes the topics of the case."""
