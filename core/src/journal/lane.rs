@@ -11,7 +11,7 @@ use crate::disk::{DirIndex, DiskOp, DiskStep, LogOp, Owner, Path};
 pub(super) struct LogLane {
     /// Operations at the disk that complete in order: all except pure syncs.
     in_order: usize,
-    /// Operations at the disk that have a sync step.
+    /// Operations at the disk for which [`has_sync`] holds.
     syncs: usize,
     segment: Option<Segment>,
     pub(super) waiting: Option<WaitingSync>,
@@ -240,8 +240,9 @@ fn synced_segment(op: &DiskOp) -> Option<&Path> {
     }
 }
 
+/// Whether an operation syncs a file, or does nothing but sync directories.
 fn has_sync(op: &DiskOp) -> bool {
-    op.steps.iter().any(|step| matches!(step, DiskStep::Sync { .. }))
+    op.is_sync() || op.steps.iter().any(|step| matches!(step, DiskStep::Sync { .. }))
 }
 
 /// The files and directories whose content or name a step changes.

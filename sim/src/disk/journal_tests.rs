@@ -169,7 +169,7 @@ impl Run {
                 ensure(log.in_order.pop_front() == Some(end), || "completions are out of order".into())?;
                 log.before_cut.take_if(|_| matches!(op, LogOp::Truncate { .. }));
             }
-            other => unreachable!("{other:?}"),
+            other => assert_eq!(other, LogOp::Load),
         }
         Ok(true)
     }
@@ -182,7 +182,7 @@ impl Run {
     fn work(&mut self) -> Checked {
         let log = self.random.index(LOGS);
         let is_cut = self.logs[log].before_cut.is_some();
-        match self.random.weighted(&[300, 300, 1500, 8, 3, 3, 2]) {
+        match self.random.weighted(&[300, 300, 1500, 8, 3, 3, 2, 20]) {
             0 if !is_cut => {
                 let length = self.random.scaled(1, 3_000);
                 self.append(log, length);
@@ -195,6 +195,10 @@ impl Run {
                 vec![DiskStep::List { path: Path::new(0, "") }],
             ),
             6 => self.record_epoch(),
+            7 => self.submit(
+                Owner::Log(id(log), LogOp::Load),
+                vec![DiskStep::SyncDir { path: self.path(log).parent() }],
+            ),
             _ => _ = self.step()?,
         }
         Ok(())
