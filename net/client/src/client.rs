@@ -121,6 +121,9 @@ impl Peers {
     }
 }
 
+/// Dropped when the machine has ended and its connections have written their last requests.
+pub(crate) type Guard = Arc<dyn Send + Sync>;
+
 /// A client machine that runs in the background.
 ///
 /// Dropping it ends the machine at once; send its own close command first for an orderly end.
@@ -152,12 +155,21 @@ where
 
     /// Starts the machine on a platform. It logs in with the newest of these tokens.
     pub fn spawn_with<P: Platform>(platform: P, machine: M, tokens: Option<Arc<Bearer>>) -> Self {
+        Self::spawn_guarded(platform, machine, tokens, Arc::new(()))
+    }
+
+    pub(crate) fn spawn_guarded<P: Platform>(
+        platform: P,
+        machine: M,
+        tokens: Option<Arc<Bearer>>,
+        guard: Guard,
+    ) -> Self {
         let (commands, commands_in) = mpsc::channel(COMMANDS_WAITING_MAX);
         // Every machine answers a command with a bounded number of outcomes, so the commands bound these, too.
         let (outcomes_out, outcomes) = mpsc::unbounded_channel();
         let register = Register::default();
         let peers = Peers(Arc::downgrade(&register.0));
-        let driver = Driver::new(platform.clone(), machine, outcomes_out, register);
+        let driver = Driver::new(platform.clone(), machine, outcomes_out, register, guard);
         let (newer, newer_in) = mpsc::channel(1);
         if let Some(tokens) = tokens {
             let platform = platform.clone();
@@ -251,10 +263,17 @@ struct Driver<P: Platform, M: ClientMachine> {
     reports_in: mpsc::UnboundedReceiver<(NodeRef, u64, Report)>,
     effects: Vec<ClientEffect<M::Outcome>>,
     register: Register,
+    guard: Guard,
 }
 
 impl<P: Platform, M: ClientMachine> Driver<P, M> {
-    fn new(platform: P, machine: M, outcomes: mpsc::UnboundedSender<M::Outcome>, register: Register) -> Self {
+    fn new(
+        platform: P,
+        machine: M,
+        outcomes: mpsc::UnboundedSender<M::Outcome>,
+        register: Register,
+        guard: Guard,
+    ) -> Self {
         let (reports, reports_in) = mpsc::unbounded_channel();
         Self {
             platform,
@@ -266,6 +285,7 @@ impl<P: Platform, M: ClientMachine> Driver<P, M> {
             reports_in,
             effects: Vec::new(),
             register,
+            guard,
         }
     }
 
@@ -395,6 +415,7 @@ impl<P: Platform, M: ClientMachine> Driver<P, M> {
             awaited: Arc::clone(&awaited),
             unwritten: unwritten.clone(),
             reports: self.reports.clone(),
+            _guard: Arc::clone(&self.guard),
         };
         self.platform.spawn(task.run(frames_in));
         let handle = Handle { number, frames, awaited, unwritten, is_up: false };
@@ -423,6 +444,7 @@ struct Connection<P: Platform> {
     awaited: Awaited,
     unwritten: Unwritten,
     reports: Reports,
+    _guard: Guard,
 }
 
 impl<P: Platform> Connection<P> {

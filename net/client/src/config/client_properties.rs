@@ -6,12 +6,15 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::PollOptions;
 use crate::bearer::Bearer;
 use crate::tickets::NOT_BUILT;
 use crate::tickets::{self, Tickets};
 use crate::tls::ClientTls;
 use klamm_client::ClusterConfig;
-use klamm_client::consumer::{Assignor, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
+use klamm_client::consumer::{
+    Assignor, ConsumerConfig, ConsumerOptions, GroupConfig, GroupProtocol, Isolation, OffsetReset,
+};
 use klamm_client::producer::{Acks, ProducerConfig};
 use klamm_common::config::{SecurityProtocol, TlsSettings, parse_boolean};
 use klamm_common::security::delegation::TOKEN_AUTH;
@@ -170,6 +173,18 @@ impl ClientProperties {
         KNOWN.contains(&key)
             || key.starts_with(TLS)
             || WITHOUT_EFFECT.iter().any(|beginning| key.starts_with(beginning))
+    }
+
+    /// Whether Kafka's clients have this key, and these ignore it. Security settings are checked when they are read.
+    pub(crate) fn ignores(key: &str) -> bool {
+        let is_read = ["config.providers.", "group.remote.assignor", "sasl.", TLS]
+            .iter()
+            .any(|start| key.starts_with(start));
+        Self::knows(key) && !KNOWN.contains(&key) && !is_read
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.pairs.iter().map(|(key, _)| key.as_str())
     }
 
     /// How the client logs in, if `security.protocol` says that it does.
@@ -389,6 +404,40 @@ impl ClientProperties {
         self.number("fetch.max.bytes", &mut config.fetch_max_bytes)?;
         self.number("fetch.max.wait.ms", &mut config.fetch_max_wait_ms)?;
         self.number("max.partition.fetch.bytes", &mut config.max_partition_fetch_bytes)
+    }
+
+    /// `group.protocol` and `group.remote.assignor`.
+    ///
+    /// # Errors
+    /// A value is invalid.
+    pub fn consumer_options(&self) -> Result<ConsumerOptions, SettingsError> {
+        let mut options = ConsumerOptions::default();
+        let protocol = |text: &str| match text.to_lowercase().as_str() {
+            "classic" => Some(GroupProtocol::Classic),
+            "consumer" => Some(GroupProtocol::Consumer),
+            _ => None,
+        };
+        self.set("group.protocol", &mut options.group_protocol, protocol, "expected classic or consumer")?;
+        options.remote_assignor =
+            self.get("group.remote.assignor").filter(|name| !name.is_empty()).map(Into::into);
+        Ok(options)
+    }
+
+    /// `max.poll.records` and `default.api.timeout.ms`.
+    ///
+    /// # Errors
+    /// A value is invalid.
+    pub fn poll_options(&self) -> Result<PollOptions, SettingsError> {
+        let mut options = PollOptions::default();
+        let positive = |text: &str| text.parse().ok().filter(|count| *count > 0);
+        self.set(
+            "max.poll.records",
+            &mut options.max_records,
+            positive,
+            "expected an integer of at least 1",
+        )?;
+        options.api_timeout_ms = self.timeout_ms()?.unwrap_or(options.api_timeout_ms);
+        Ok(options)
     }
 
     /// Settings of producers; those of every client are left alone.

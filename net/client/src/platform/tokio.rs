@@ -33,6 +33,10 @@ impl TokioPlatform {
         Self { runtime: Handle::current(), origin: Instant::now() }
     }
 
+    pub(crate) fn monotonic(&self) -> Timestamp {
+        Timestamp(u64::try_from(self.origin.elapsed().as_nanos()).expect("584 years are enough"))
+    }
+
     fn spawn_boxed(&self, task: Task) {
         self.runtime.spawn(task);
     }
@@ -130,12 +134,12 @@ impl Platform for TokioPlatform {
     }
 
     fn now(&self) -> Now {
-        let monotonic = u64::try_from(self.origin.elapsed().as_nanos()).expect("584 years are enough");
+        let monotonic = self.monotonic();
         let wall_ms = match SystemTime::now().duration_since(UNIX_EPOCH) {
             Ok(since) => i64::try_from(since.as_millis()).unwrap_or(i64::MAX),
             Err(before) => i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |ms| -ms),
         };
-        Now { monotonic: Timestamp(monotonic), wall_ms }
+        Now { monotonic, wall_ms }
     }
 
     fn files(&self) -> StdFiles {
