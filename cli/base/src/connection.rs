@@ -2,30 +2,31 @@
 
 mod session;
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::io;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::ops::Deref;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use klamm_client::admin::{Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId};
 use klamm_client::{ClientMachine, ClusterConfig};
-use klamm_core::Rng;
 use klamm_core::config::SecurityProtocol;
 use klamm_net::TokioPlatform;
 use klamm_net::bearer::Bearer;
 use klamm_net::client::Client;
 use klamm_net::tickets::Tickets;
 use klamm_net::tls::{ClientTls, OverTls};
+pub use klamm_net_client::connector::entropy;
+use klamm_net_client::connector::{self, Connector};
 use klamm_wire::{ErrorCode, Str};
 
 use crate::client_properties::ClientProperties;
 use crate::context::GENERAL;
 use crate::exit::{Exit, Failure};
 use crate::logging::say;
+use crate::settings::failure;
 pub use session::{AdminSession, all_or_failure, split, split_named};
 
 /// How long a command tries unless it is told otherwise.
@@ -229,45 +230,18 @@ fn is_open(doors: &[SocketAddr]) -> bool {
     answers.iter().any(|may_be_open| may_be_open)
 }
 
-/// Reads `host:port`, also with the name of a listener in front, as brokers are configured with.
 fn parse_address(text: &str, spoken: SecurityProtocol) -> Result<(Str, u16), Failure> {
-    let wrong = |why: &str| {
-        Failure::new(Exit::Usage, format!("invalid address `{text}`"), why)
-            .next("for example --bootstrap-server 127.0.0.1:9092")
-    };
-    let address = match text.split_once("://") {
-        Some((listener, address)) => {
-            let asked = SecurityProtocol::parse(listener);
-            if let Some(asked) =
-                asked.filter(|asked| *asked != SecurityProtocol::Plaintext && *asked != spoken)
+    connector::parse_address(text, spoken).map_err(|error| {
+        let next = match SecurityProtocol::parse(text.split("://").next().unwrap_or_default()) {
+            Some(asked)
+                if text.contains("://") && ![SecurityProtocol::Plaintext, spoken].contains(&asked) =>
             {
-                let why = format!("the address specifies {asked}, but the client is configured for {spoken}");
-                return Err(wrong(&why)
-                    .next(format!("use --command-config with a file that sets security.protocol={asked}")));
+                format!("use --command-config with a file that sets security.protocol={asked}")
             }
-            if matches!(listener.to_uppercase().as_str(), "HTTP" | "HTTPS") {
-                return Err(wrong("it is an HTTP address, but brokers use the Kafka protocol"));
-            }
-            address
-        }
-        None => text,
-    };
-    let split = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
-    match split {
-        Some((host, port)) if !host.is_empty() && port > 0 => {
-            Ok((host.trim_start_matches('[').trim_end_matches(']').into(), port))
-        }
-        _ => Err(wrong("expected HOST:PORT")),
-    }
-}
-
-/// A generator that differs from run to run: it decides about jitter, about partitions of records without key, and about what is
-/// never to be used twice.
-pub fn entropy() -> Rng {
-    // Its keys are the system's, so that nobody can guess what is drawn for a login.
-    let random = RandomState::new();
-    let nanos = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
-    Rng::new(random.hash_one((nanos, std::process::id())))
+            _ => "for example --bootstrap-server 127.0.0.1:9092".to_owned(),
+        };
+        failure(error).next(next)
+    })
 }
 
 /// The runtime of a command, and what its clients connect with.
@@ -313,6 +287,18 @@ impl Runtime {
 
     fn block_on_any(&self, future: Pin<&mut dyn Future<Output = ()>>) {
         self.deref().block_on(future);
+    }
+
+    /// What async clients connect with.
+    #[must_use]
+    pub fn connector(&self) -> Connector {
+        let _inside = self.enter();
+        Connector::from_parts(
+            TokioPlatform::current(),
+            self.tls.clone(),
+            self.tickets.clone(),
+            self.tokens.clone(),
+        )
     }
 
     /// Who starts clients there.

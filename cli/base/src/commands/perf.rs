@@ -67,6 +67,9 @@ struct Load {
     /// Value size in bytes
     #[arg(short, long, default_value_t = 1_024)]
     size: usize,
+    /// Number of distinct 8-byte keys, used in turn; 0 for records without a key
+    #[arg(long, default_value_t = 0)]
+    keys: u64,
     /// Batch size in bytes
     #[arg(long, default_value_t = 16_384)]
     batch_bytes: usize,

@@ -8,16 +8,18 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
 use klamm_client::ClusterConfig;
 use klamm_client::admin::NewTopic;
-use klamm_client::consumer::{Consumer, ConsumerConfig, GroupConfig, Isolation, OffsetReset};
-use klamm_client::pipeline::{Pipeline, PipelineConfig};
-use klamm_client::producer::{Acks, Producer, ProducerConfig};
+use klamm_client::consumer::{
+    ConsumerConfig, ConsumerOptions, GroupConfig, GroupProtocol, Isolation, OffsetReset,
+};
+use klamm_client::producer::{Acks, ProducerConfig};
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Op, write_json};
 use klamm_jepsen::{Anomaly, account};
+use klamm_net_client::{Connector, Consumer, PollOptions, Producer};
 use klamm_wire::Str;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -27,7 +29,7 @@ use super::nodes::{Healed, Nodes, NodesOptions, Trouble};
 use super::transactions;
 use super::workload::{self, Shared};
 use crate::commands::serve::signals::Signals;
-use crate::connection::{AdminSession, ClusterOptions, Runtime, entropy, spawn};
+use crate::connection::{AdminSession, ClusterOptions, Runtime, entropy};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::progress_bar;
@@ -39,6 +41,8 @@ const REQUEST_MS: u32 = 5_000;
 const READ_BACK: Duration = Duration::from_secs(30);
 /// A transaction that is open for longer is aborted: what is behind it waits for that.
 const TRANSACTION_MS: u32 = 10_000;
+/// Records that a poll returns at most.
+const POLL_RECORDS_MAX: usize = 500;
 /// Records that are processed in one transaction.
 const PIPELINE_RECORDS_MAX: usize = 50;
 /// The timestamp that asks for the end of a log.
@@ -81,6 +85,9 @@ pub(super) struct Run {
     /// Number of consumers that share the partitions in a consumer group
     #[arg(long, default_value_t = 2)]
     subscribers: u32,
+    /// Group protocol of the subscribers and the pipelines
+    #[arg(long, value_enum, value_name = "PROTOCOL", default_value_t = Protocol::Classic)]
+    group_protocol: Protocol,
     /// Number of transactional producers
     #[arg(long, visible_alias = "transactional-producers", default_value_t = 0)]
     transactors: u32,
@@ -104,6 +111,14 @@ pub(super) struct Run {
     nodes: NodesOptions,
     #[command(flatten)]
     judging: Judging,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Protocol {
+    /// The group leader assigns the partitions
+    Classic,
+    /// The coordinator assigns the partitions (KIP-848)
+    Consumer,
 }
 
 /// What a run has left to be judged.
@@ -226,7 +241,7 @@ impl Run {
         let is_complete = match self.ends(admin, &cluster, &shared) {
             Ok(ends) => {
                 let all = ends.len() == shared.partitions.len() + shared.outputs.len();
-                let client = spawn(&admin.runtime, Consumer::new(consumer(&cluster, None), entropy()));
+                let client = self.consumers(&admin.runtime, &cluster, None, POLL_RECORDS_MAX)();
                 let read = workload::read_back(&shared, client, ends, READ_BACK);
                 let (complete, found) = admin.runtime.block_on(until_interrupted(read))?;
                 read_back = found;
@@ -261,12 +276,30 @@ impl Run {
                 max_block_ms: DELIVERY_MS,
                 ..ProducerConfig::default()
             };
-            let client = spawn(&admin.runtime, Producer::new(config, entropy()));
+            let client = producer(&admin.runtime.connector(), &config);
             return admin.runtime.block_on(until_interrupted(workload::seal(shared, client)));
         }
         let timestamps = shared.partitions.iter().map(|partition| (partition.clone(), LATEST)).collect();
         let listed = admin.list_offsets(timestamps)?;
         Ok(listed.into_iter().filter_map(|(name, listed)| Some((name, listed.ok()?.offset))).collect())
+    }
+
+    /// A function that starts a consumer with these settings.
+    fn consumers(
+        &self,
+        runtime: &Runtime,
+        cluster: &ClusterConfig,
+        group: Option<Str>,
+        max_records: usize,
+    ) -> impl Fn() -> Consumer + use<> {
+        let (connector, config) = (runtime.connector(), consumer(cluster, group));
+        let (mut options, mut poll) = (ConsumerOptions::default(), PollOptions::default());
+        options.group_protocol = match self.group_protocol {
+            Protocol::Classic => GroupProtocol::Classic,
+            Protocol::Consumer => GroupProtocol::Consumer,
+        };
+        poll.max_records = max_records;
+        move || Consumer::new(&connector, config.clone(), options.clone(), poll)
     }
 
     /// How a client of a transactional id is configured.
@@ -293,19 +326,16 @@ impl Run {
         let Some(topic) = shared.partitions.first().map(|partition| partition.topic.clone()) else { return };
         for number in 0..self.transactors {
             let config = self.transactional(config, &format!("{topic}-transactor-{number}"));
-            let starter = runtime.starter();
-            let connect = move || starter.spawn(Producer::new(config.clone(), entropy()));
+            let connector = runtime.connector();
+            let connect = move || producer(&connector, &config);
             tasks.spawn(transactions::transact(shared.clone(), connect, entropy(), Duration::ZERO));
         }
         for number in 0..self.pipelines {
-            let config = PipelineConfig {
-                consumer: consumer(cluster, Some(pipeline_group(&topic))),
-                producer: self.transactional(config, &format!("{topic}-pipeline-{number}")),
-                topics: [topic.clone()].into(),
-                records_max: PIPELINE_RECORDS_MAX,
-            };
-            let starter = runtime.starter();
-            let connect = move || starter.spawn(Pipeline::new(config.clone(), entropy()));
+            let config = self.transactional(config, &format!("{topic}-pipeline-{number}"));
+            let consumer =
+                self.consumers(runtime, cluster, Some(pipeline_group(&topic)), PIPELINE_RECORDS_MAX);
+            let connector = runtime.connector();
+            let connect = move || (producer(&connector, &config), consumer());
             tasks.spawn(transactions::process(shared.clone(), connect));
         }
     }
@@ -334,17 +364,17 @@ impl Run {
         let per_producer = |rate: u32| Duration::from_secs(self.producers.max(1).into()) / rate;
         let pause = self.rate.map_or(Duration::ZERO, per_producer);
         for _ in 0..self.producers {
-            let client = spawn(runtime, Producer::new(config.clone(), entropy()));
+            let client = producer(&runtime.connector(), &config);
             tasks.spawn(workload::produce(shared.clone(), client, entropy(), pause));
         }
         self.start_transactions(runtime, cluster, &config, shared, tasks);
         for _ in 0..self.consumers {
-            let client = spawn(runtime, Consumer::new(consumer(cluster, None), entropy()));
+            let client = self.consumers(runtime, cluster, None, POLL_RECORDS_MAX)();
             tasks.spawn(workload::consume(shared.clone(), client));
         }
         let group: Option<Str> = shared.partitions.first().map(|partition| partition.topic.clone());
         for _ in 0..self.subscribers {
-            let client = spawn(runtime, Consumer::new(consumer(cluster, group.clone()), entropy()));
+            let client = self.consumers(runtime, cluster, group.clone(), POLL_RECORDS_MAX)();
             tasks.spawn(workload::subscribe(shared.clone(), client));
         }
     }
@@ -406,6 +436,10 @@ async fn until_interrupted<T>(work: impl Future<Output = T>) -> Result<T, Failur
         done = work => Ok(done),
         () = signals.next() => Err(interrupted()),
     }
+}
+
+fn producer(connector: &Connector, config: &ProducerConfig) -> Producer {
+    Producer::new(connector, config.clone()).expect("the settings of a run fit together")
 }
 
 fn consumer(cluster: &ClusterConfig, group: Option<Str>) -> ConsumerConfig {

@@ -6,17 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bytes::Bytes;
-use klamm_client::consumer::ConsumerRecord;
-use klamm_client::pipeline::{InputId, Pipeline, PipelineCommand, PipelineOutcome};
-use klamm_client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::Rng;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Function, Kind, Op, Record};
-use klamm_net::client::Client;
+use klamm_net_client::{Consumer, ConsumerRecord, Error, ErrorKind, Producer};
 use tokio::time::timeout;
 
-use super::workload::{ANSWER_MAX, CLOSE_MAX, Shared, value_of};
+use super::workload::{ANSWER_MAX, CLOSE_MAX, POLL, Shared, close, record_to, value_of};
 
 /// How many records a transaction sends at most.
 const SENDS_MAX: u64 = 4;
@@ -26,30 +22,71 @@ const ABORT_ONE_IN: u64 = 10;
 /// Records of one transaction: where to, and which value.
 type Sends = Vec<(TopicPartition, i64)>;
 
-fn record((name, value): &(TopicPartition, i64)) -> ProducerRecord {
-    ProducerRecord {
-        topic: name.topic.clone(),
-        partition: Some(name.partition),
-        value: Some(Bytes::from(value.to_string())),
-        ..ProducerRecord::default()
+/// How a transaction has ended.
+struct Ended {
+    kind: Kind,
+    /// Of its records, as far as they are known.
+    offsets: Vec<Option<Offset>>,
+    /// The producer cannot be used any more.
+    is_fatal: bool,
+}
+
+/// Runs one transaction, with the offsets of `consumer` if there is one.
+async fn write(producer: &Producer, sends: &Sends, consumer: Option<&mut Consumer>, commits: bool) -> Ended {
+    let mut deliveries = Vec::new();
+    let attempt = async {
+        producer.begin_transaction()?;
+        for (name, value) in sends {
+            deliveries.push(producer.enqueue(record_to(name, &value.to_string())).await?);
+        }
+        if let Some(consumer) = consumer {
+            producer.send_offsets(consumer.group_offsets()?)?;
+        }
+        if commits { producer.commit_transaction().await } else { producer.abort_transaction().await }
+    };
+    let stopped = |error: Error| {
+        tracing::info!(%error, "a transactional producer has stopped");
+        (if error.is_outcome_unknown() { Kind::Info } else { Kind::Fail }, true)
+    };
+    let (kind, is_fatal) = match attempt.await {
+        Ok(()) => (if commits { Kind::Ok } else { Kind::Fail }, false),
+        Err(error) if matches!(error.kind(), ErrorKind::TransactionFatal | ErrorKind::Closed) => {
+            stopped(error)
+        }
+        Err(error) => {
+            tracing::info!(%error, "a transaction must be aborted");
+            match producer.abort_transaction().await {
+                Ok(()) => (Kind::Fail, false),
+                Err(later) => stopped(if error.is_outcome_unknown() { error } else { later }),
+            }
+        }
+    };
+    let offsets = deliveries.iter_mut().map(|delivery| delivery.try_result()?.ok()?.offset).collect();
+    Ended { kind, offsets, is_fatal }
+}
+
+async fn init(shared: &Shared, producer: &Producer) -> bool {
+    let is_ready = matches!(timeout(ANSWER_MAX, producer.init_transactions()).await, Ok(Ok(())));
+    if !is_ready {
+        shared.rest(POLL).await;
     }
+    is_ready
 }
 
 /// Sends some records to partitions by chance in each transaction. `connect` makes a producer with the same transactional id,
 /// again after each that has ended.
 pub(super) async fn transact(
     shared: Arc<Shared>,
-    connect: impl Fn() -> Client<Producer>,
+    connect: impl Fn() -> Producer,
     mut random: Rng,
     pause: Duration,
 ) {
     while !shared.stopped() {
-        let mut client = connect();
-        client.command(ProducerCommand::InitTransactions).await;
-        if matches!(timeout(ANSWER_MAX, client.outcome()).await, Ok(Some(ProducerOutcome::Initialized))) {
+        let producer = connect();
+        if init(&shared, &producer).await {
             let mut process = shared.process();
             while !shared.stopped() {
-                match transaction(&shared, &mut client, process, &mut random).await {
+                match transaction(&shared, &producer, process, &mut random).await {
                     Kind::Info => process = shared.process(),
                     Kind::Invoke => break, // the producer has ended
                     Kind::Ok | Kind::Fail => {}
@@ -57,15 +94,12 @@ pub(super) async fn transact(
                 shared.rest(pause).await;
             }
         }
-        client.command(ProducerCommand::Close).await;
-        let closed =
-            async { while client.outcome().await.is_some_and(|told| told != ProducerOutcome::Closed) {} };
-        let _ = timeout(CLOSE_MAX, closed).await;
+        let _ = timeout(CLOSE_MAX, producer.close()).await;
     }
 }
 
 /// How one transaction has ended; `Invoke` if its producer has, too.
-async fn transaction(shared: &Shared, client: &mut Client<Producer>, process: i64, random: &mut Rng) -> Kind {
+async fn transaction(shared: &Shared, producer: &Producer, process: i64, random: &mut Rng) -> Kind {
     let count = 1 + random.below(SENDS_MAX);
     let partitions = u64::try_from(shared.partitions.len()).expect("a length fits");
     let sends: Sends = (0..count)
@@ -75,50 +109,20 @@ async fn transaction(shared: &Shared, client: &mut Client<Producer>, process: i6
         })
         .collect();
     let commits = random.below(ABORT_ONE_IN) > 0;
-    let note = |kind, offsets: &BTreeMap<u64, Offset>| {
+    let note = |kind, offsets: &[Option<Offset>]| {
         let mut op = Op::new(kind, process, Function::Txn);
-        for (number, (name, value)) in (0..).zip(&sends) {
-            op = op.send(shared.key_of(name), offsets.get(&number).copied(), *value);
+        for (place, (name, value)) in sends.iter().enumerate() {
+            op = op.send(shared.key_of(name), offsets.get(place).copied().flatten(), *value);
         }
         shared.note(op);
     };
-    let mut offsets = BTreeMap::new();
-    note(Kind::Invoke, &offsets);
-    client.command(ProducerCommand::BeginTransaction).await;
-    for (number, send) in (0..).zip(&sends) {
-        client.command(ProducerCommand::Send(RecordId(number), record(send))).await;
-    }
-    client.command(ProducerCommand::EndTransaction { commits }).await;
-    let mut has_ended = false;
-    let kind = loop {
-        match client.outcome().await {
-            Some(ProducerOutcome::Delivered { record, offset: Some(offset), .. }) => {
-                offsets.insert(record.0, offset);
-            }
-            Some(ProducerOutcome::TransactionEnded { committed }) => {
-                break if committed { Kind::Ok } else { Kind::Fail };
-            }
-            Some(ProducerOutcome::TransactionFailed { error, is_fatal: false, .. }) => {
-                tracing::info!(%error, "a transaction must be aborted");
-                client.command(ProducerCommand::EndTransaction { commits: false }).await;
-            }
-            Some(ProducerOutcome::TransactionFailed { error, maybe_committed, .. }) => {
-                tracing::info!(%error, maybe_committed, "a transactional producer has stopped");
-                has_ended = true;
-                break if maybe_committed { Kind::Info } else { Kind::Fail };
-            }
-            Some(ProducerOutcome::Closed) | None => {
-                has_ended = true;
-                break Kind::Info;
-            }
-            Some(_) => {}
-        }
-    };
+    note(Kind::Invoke, &[]);
+    let Ended { kind, offsets, is_fatal } = write(producer, &sends, None, commits).await;
     note(kind, &offsets);
     if kind == Kind::Ok {
         shared.acknowledged.fetch_add(count, Ordering::Relaxed);
     }
-    if has_ended { Kind::Invoke } else { kind }
+    if is_fatal { Kind::Invoke } else { kind }
 }
 
 /// What pipelines have processed: every record of the input whose transaction is committed, or may be.
@@ -134,58 +138,51 @@ impl Processed {
 }
 
 /// Reads as a member of the group, and writes one record for each to the output, in one transaction with the group's offsets.
-pub(super) async fn process(shared: Arc<Shared>, connect: impl Fn() -> Client<Pipeline>) {
+pub(super) async fn process(shared: Arc<Shared>, connect: impl Fn() -> (Producer, Consumer)) {
     while !shared.stopped() {
-        let mut client = connect();
-        // Whoever does not know what became of its last transaction is somebody else from now on.
-        let process = shared.process();
-        shared.note_keys(process, Function::Subscribe);
-        let mut open: Option<(InputId, Vec<ConsumerRecord>, Sends)> = None;
-        while !shared.stopped() || open.is_some() {
-            let Some(outcome) = shared.unless_stopped(client.outcome(), open.is_some()).await else { break };
-            match outcome {
-                PipelineOutcome::Input(input, records) => {
-                    let sends = shared.follow(&records);
-                    shared.note(op(&shared, Kind::Invoke, process, &[], &sends, &[]));
-                    for send in &sends {
-                        client.command(PipelineCommand::Send(input, record(send))).await;
-                    }
-                    client.command(PipelineCommand::Commit(input)).await;
-                    open = Some((input, records, sends));
-                }
-                PipelineOutcome::Committed { written, .. } => {
-                    let Some((_, records, sends)) = open.take() else { continue };
-                    let offsets: Vec<_> = written.into_iter().map(|(_, offset)| offset).collect();
-                    shared.note(op(&shared, Kind::Ok, process, &records, &sends, &offsets));
-                    shared.processed.lock().expect("nobody panics with it").add(&records);
-                    let count = u64::try_from(records.len()).expect("a length fits");
-                    shared.acknowledged.fetch_add(count, Ordering::Relaxed);
-                }
-                PipelineOutcome::Aborted { error, .. } => {
-                    tracing::info!(%error, "an input record is processed again");
-                    let Some((_, _, sends)) = open.take() else { continue };
-                    shared.note(op(&shared, Kind::Fail, process, &[], &sends, &[]));
-                }
-                PipelineOutcome::Failed { error, in_doubt } => {
-                    tracing::info!(%error, in_doubt = in_doubt.is_some(), "a pipeline has stopped");
-                    if let Some((input, records, sends)) = open.take() {
-                        let is_unknown = in_doubt == Some(input);
-                        let kind = if is_unknown { Kind::Info } else { Kind::Fail };
-                        shared.note(op(&shared, kind, process, &[], &sends, &[]));
-                        if is_unknown {
-                            shared.processed.lock().expect("nobody panics with it").add(&records);
-                        }
-                    }
-                    break;
-                }
-                PipelineOutcome::Error(error) => tracing::info!(%error, "a pipeline reported an error"),
-                PipelineOutcome::Closed => break,
-            }
+        let (producer, mut consumer) = connect();
+        if init(&shared, &producer).await {
+            let topics = shared.partitions.iter().map(|partition| partition.topic.clone());
+            consumer.subscribe(topics).expect("the consumer has a group and a topic");
+            process_until_failure(&shared, &producer, &mut consumer).await;
         }
-        client.command(PipelineCommand::Close).await;
-        let closed =
-            async { while client.outcome().await.is_some_and(|told| told != PipelineOutcome::Closed) {} };
-        let _ = timeout(CLOSE_MAX, closed).await;
+        let _ = tokio::join!(timeout(CLOSE_MAX, producer.close()), close(&mut consumer));
+    }
+}
+
+async fn process_until_failure(shared: &Shared, producer: &Producer, consumer: &mut Consumer) {
+    // Whoever does not know what became of its last transaction is somebody else from now on.
+    let process = shared.process();
+    shared.note_keys(process, Function::Subscribe);
+    while !shared.stopped() {
+        let records = match consumer.poll_timeout(POLL).await {
+            Ok(records) if records.is_empty() => continue,
+            Ok(records) => records,
+            Err(error) if error.kind() == ErrorKind::Closed => return,
+            Err(error) => {
+                tracing::info!(%error, "a pipeline reported an error");
+                continue;
+            }
+        };
+        let sends = shared.follow(&records);
+        shared.note(op(shared, Kind::Invoke, process, &[], &sends, &[]));
+        let Ended { kind, offsets, is_fatal } = write(producer, &sends, Some(consumer), true).await;
+        if kind == Kind::Ok {
+            consumer.mark_committed();
+            shared.note(op(shared, kind, process, &records, &sends, &offsets));
+            shared
+                .acknowledged
+                .fetch_add(u64::try_from(records.len()).expect("a length fits"), Ordering::Relaxed);
+        } else {
+            consumer.rewind();
+            shared.note(op(shared, kind, process, &[], &sends, &[]));
+        }
+        if kind != Kind::Fail {
+            shared.processed.lock().expect("nobody panics with it").add(&records);
+        }
+        if is_fatal {
+            return;
+        }
     }
 }
 

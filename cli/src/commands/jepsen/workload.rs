@@ -9,21 +9,16 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use klamm_client::consumer::{Consumer, ConsumerCommand, ConsumerOutcome, ConsumerRecord, StartAt};
-use klamm_client::producer::{Producer, ProducerCommand, ProducerOutcome, ProducerRecord, RecordId};
 use klamm_core::Rng;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_jepsen::history::{Atom, Function, Kind, Op, Record};
-use klamm_net::client::Client;
-use klamm_wire::ErrorCode;
+use klamm_net_client::{self as client, Consumer, ConsumerRecord, ErrorKind, Event, Producer, StartAt};
 use tokio::sync::{mpsc, watch};
 
 use super::transactions::Processed;
 
 /// How long a poll waits for a first record.
-const POLL_MS: u32 = 200;
-/// How many records a poll returns at most.
-const POLL_RECORDS_MAX: usize = 500;
+pub(super) const POLL: Duration = Duration::from_millis(200);
 /// A poll or a commit that has no answer by then is given up.
 pub(super) const ANSWER_MAX: Duration = Duration::from_secs(30);
 /// How long closing may take.
@@ -93,20 +88,6 @@ impl Shared {
         records.iter().map(|record| (output(record), self.next_value())).collect()
     }
 
-    /// Waits for something, but, if it need not come, no longer than until the end of the run.
-    pub(super) async fn unless_stopped<T>(
-        &self,
-        wanted: impl Future<Output = Option<T>>,
-        must_come: bool,
-    ) -> Option<T> {
-        let mut stop = self.stop.clone();
-        tokio::select! {
-            biased;
-            outcome = wanted => outcome,
-            _ = stop.wait_for(|stop| *stop), if !must_come => None,
-        }
-    }
-
     /// Since the run began.
     pub(super) fn elapsed(&self) -> Duration {
         self.started.elapsed()
@@ -149,20 +130,13 @@ impl Shared {
 }
 
 /// Sends one record after the other to partitions by chance.
-pub(super) async fn produce(
-    shared: Arc<Shared>,
-    mut client: Client<Producer>,
-    mut random: Rng,
-    pause: Duration,
-) {
+pub(super) async fn produce(shared: Arc<Shared>, producer: Producer, mut random: Rng, pause: Duration) {
     let mut process = shared.process();
-    let mut number = 0;
     while !shared.stopped() {
         let bound = u64::try_from(shared.partitions.len()).expect("a length fits");
         let chosen = usize::try_from(random.below(bound)).expect("below a length");
         let partition = &shared.partitions[chosen];
-        let (kind, _) = send(&shared, &mut client, process, (partition, number)).await;
-        number += 1;
+        let (kind, _) = send(&shared, &producer, process, partition).await;
         match kind {
             Kind::Ok => drop(shared.acknowledged.fetch_add(1, Ordering::Relaxed)),
             // Whoever does not know what became of its last operation is somebody else from now on.
@@ -171,67 +145,49 @@ pub(super) async fn produce(
         }
         shared.rest(pause).await;
     }
-    client.command(ProducerCommand::Close).await;
-    let closed =
-        async { while client.outcome().await.is_some_and(|told| told != ProducerOutcome::Closed) {} };
-    let _ = tokio::time::timeout(CLOSE_MAX, closed).await;
+    let _ = tokio::time::timeout(CLOSE_MAX, producer.close()).await;
 }
 
 /// Sends one record, and says where it stands.
 async fn send(
     shared: &Shared,
-    client: &mut Client<Producer>,
+    producer: &Producer,
     process: i64,
-    (partition, number): (&TopicPartition, u64),
+    partition: &TopicPartition,
 ) -> (Kind, Option<Offset>) {
     let value = shared.next_value();
     let key = shared.key_of(partition);
     shared.note(Op::new(Kind::Invoke, process, Function::Send).send(key.clone(), None, value));
-    let record = ProducerRecord {
-        topic: partition.topic.clone(),
-        partition: Some(partition.partition),
-        value: Some(Bytes::from(value.to_string())),
-        ..ProducerRecord::default()
+    let (kind, offset) = match producer.send(record_to(partition, &value.to_string())).await {
+        Ok(written) => (Kind::Ok, written.offset),
+        Err(error) => {
+            tracing::info!(%error, "a record was not acknowledged");
+            (if error.is_outcome_unknown() { Kind::Info } else { Kind::Fail }, None)
+        }
     };
-    client.command(ProducerCommand::Send(RecordId(number), record)).await;
-    let (kind, offset) = outcome_of(client, RecordId(number)).await;
     shared.note(Op::new(kind, process, Function::Send).send(key, offset, value));
     (kind, offset)
 }
 
 /// Writes one record behind everything: with transactions, a partition ends with a marker, which no reader is shown. Says
 /// where those ends are.
-pub(super) async fn seal(shared: &Shared, mut client: Client<Producer>) -> BTreeMap<TopicPartition, Offset> {
+pub(super) async fn seal(shared: &Shared, producer: Producer) -> BTreeMap<TopicPartition, Offset> {
     let mut ends = BTreeMap::new();
-    for (number, partition) in (0..).zip(shared.partitions.iter().chain(&shared.outputs)) {
-        if let (Kind::Ok, Some(offset)) =
-            send(shared, &mut client, shared.process(), (partition, number)).await
-        {
+    for partition in shared.partitions.iter().chain(&shared.outputs) {
+        if let (Kind::Ok, Some(offset)) = send(shared, &producer, shared.process(), partition).await {
             ends.insert(partition.clone(), offset + 1);
         }
     }
     ends
 }
 
-async fn outcome_of(client: &mut Client<Producer>, wanted: RecordId) -> (Kind, Option<Offset>) {
-    loop {
-        match client.outcome().await {
-            Some(ProducerOutcome::Delivered { record, offset, .. }) if record == wanted => {
-                return (Kind::Ok, offset);
-            }
-            Some(ProducerOutcome::Failed { record, reason, maybe_written }) if record == wanted => {
-                tracing::info!(%reason, maybe_written, "a record was not acknowledged");
-                return (if maybe_written { Kind::Info } else { Kind::Fail }, None);
-            }
-            Some(ProducerOutcome::Closed) | None => return (Kind::Info, None),
-            Some(_) => {}
-        }
-    }
+pub(super) fn record_to<'a>(partition: &'a TopicPartition, value: &'a str) -> client::Record<'a> {
+    client::Record::to(&partition.topic).partition(partition.partition).value(value)
 }
 
 /// Reads all partitions from the beginning, each record once.
-pub(super) async fn consume(shared: Arc<Shared>, mut client: Client<Consumer>) {
-    let process = assign(&shared, &client).await;
+pub(super) async fn consume(shared: Arc<Shared>, mut client: Consumer) {
+    let process = assign(&shared, &mut client);
     while !shared.stopped() {
         if poll(&shared, &mut client, process, false).await.is_none() {
             return;
@@ -241,10 +197,10 @@ pub(super) async fn consume(shared: Arc<Shared>, mut client: Client<Consumer>) {
 }
 
 /// Reads what a group gives it, and commits after each poll.
-pub(super) async fn subscribe(shared: Arc<Shared>, mut client: Client<Consumer>) {
+pub(super) async fn subscribe(shared: Arc<Shared>, mut client: Consumer) {
     let mut process = shared.process();
-    let topics = shared.partitions.iter().map(|partition| partition.topic.clone()).collect();
-    client.command(ConsumerCommand::Subscribe(topics)).await;
+    let topics = shared.partitions.iter().map(|partition| partition.topic.clone());
+    client.subscribe(topics).expect("the consumer has a group and a topic");
     shared.note_keys(process, Function::Subscribe);
     while !shared.stopped() {
         if poll(&shared, &mut client, process, true).await.is_none() {
@@ -259,12 +215,12 @@ pub(super) async fn subscribe(shared: Arc<Shared>, mut client: Client<Consumer>)
 /// Reads everything up to these offsets: whether that came to its end within the time, and what is there.
 pub(super) async fn read_back(
     shared: &Shared,
-    mut client: Client<Consumer>,
+    mut client: Consumer,
     mut ends: BTreeMap<TopicPartition, Offset>,
     patience: Duration,
 ) -> (bool, BTreeSet<(TopicPartition, Offset)>) {
     let mut found = BTreeSet::new();
-    let process = assign(shared, &client).await;
+    let process = assign(shared, &mut client);
     ends.retain(|_, end| *end > 0);
     let mut last_progress = Instant::now();
     while !ends.is_empty() && last_progress.elapsed() < patience {
@@ -281,11 +237,11 @@ pub(super) async fn read_back(
     (ends.is_empty(), found)
 }
 
-async fn assign(shared: &Shared, client: &Client<Consumer>) -> i64 {
+fn assign(shared: &Shared, client: &mut Consumer) -> i64 {
     let process = shared.process();
     let partitions = shared.partitions.iter().chain(&shared.outputs);
     let partitions = partitions.map(|partition| (partition.clone(), StartAt::Earliest));
-    client.command(ConsumerCommand::Assign(partitions.collect())).await;
+    client.assign(partitions).expect("the consumer is new");
     shared.note_keys(process, Function::Assign);
     process
 }
@@ -293,13 +249,12 @@ async fn assign(shared: &Shared, client: &Client<Consumer>) -> i64 {
 /// One poll. None if nobody knows how it ended.
 async fn poll(
     shared: &Shared,
-    client: &mut Client<Consumer>,
+    client: &mut Consumer,
     process: i64,
     commits: bool,
 ) -> Option<Vec<ConsumerRecord>> {
     let nothing: [(i64, Vec<Record>); 0] = [];
     shared.note(Op::new(Kind::Invoke, process, Function::Poll).poll(nothing));
-    client.command(ConsumerCommand::Poll { max_records: POLL_RECORDS_MAX, timeout_ms: POLL_MS }).await;
     let mut moved = Vec::new();
     let answer = tokio::time::timeout(ANSWER_MAX, answer(client, &mut moved, commits)).await;
     let (records, known) = answer.unwrap_or((Vec::new(), false));
@@ -319,35 +274,23 @@ async fn poll(
 
 /// What the poll returns, and whether it and the commit behind it are known to have worked.
 async fn answer(
-    client: &mut Client<Consumer>,
+    client: &mut Consumer,
     moved: &mut Vec<TopicPartition>,
     commits: bool,
 ) -> (Vec<ConsumerRecord>, bool) {
-    let mut polled: Option<Vec<ConsumerRecord>> = None;
-    loop {
-        match client.outcome().await {
-            Some(ConsumerOutcome::Polled(records)) => {
-                if !commits || records.is_empty() {
-                    return (records, true);
-                }
-                polled = Some(records);
-                client.command(ConsumerCommand::Commit(None)).await;
+    let deadline = tokio::time::Instant::now() + POLL;
+    while let Ok(event) = tokio::time::timeout_at(deadline, client.next_event()).await {
+        match event {
+            Ok(Event::Records(records)) => return (records, !commits || client.commit().await.is_ok()),
+            Ok(Event::Assigned(partitions) | Event::Revoked(partitions) | Event::Lost(partitions)) => {
+                moved.extend(partitions)
             }
-            Some(ConsumerOutcome::Committed { error, automatic: false, .. }) => {
-                if let Some(records) = polled.take() {
-                    return (records, error == ErrorCode::NONE);
-                }
-            }
-            Some(
-                ConsumerOutcome::Assigned(partitions)
-                | ConsumerOutcome::Revoked(partitions)
-                | ConsumerOutcome::Lost(partitions),
-            ) => moved.extend(partitions),
-            Some(ConsumerOutcome::Error(error)) => tracing::info!(%error, "a consumer reported an error"),
-            Some(ConsumerOutcome::Committed { .. }) => {}
-            Some(ConsumerOutcome::Closed) | None => return (polled.unwrap_or_default(), false),
+            Ok(_) => {}
+            Err(error) if error.kind() == ErrorKind::Closed => return (Vec::new(), false),
+            Err(error) => tracing::info!(%error, "a consumer reported an error"),
         }
     }
+    (Vec::new(), true)
 }
 
 /// Records of others are shown as they are.
@@ -356,9 +299,6 @@ pub(super) fn value_of(value: Option<&Bytes>) -> Atom {
     text.parse::<i64>().map_or_else(|_| Atom::from(text.as_str()), Atom::Int)
 }
 
-async fn close(client: &mut Client<Consumer>) {
-    client.command(ConsumerCommand::Close).await;
-    let closed =
-        async { while client.outcome().await.is_some_and(|told| told != ConsumerOutcome::Closed) {} };
-    let _ = tokio::time::timeout(CLOSE_MAX, closed).await;
+pub(super) async fn close(client: &mut Consumer) {
+    let _ = tokio::time::timeout(CLOSE_MAX, client.close()).await;
 }

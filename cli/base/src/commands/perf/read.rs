@@ -2,14 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use klamm_client::consumer::{
-    Consumer, ConsumerCommand, ConsumerConfig, ConsumerOutcome, OffsetReset, StartAt,
-};
+use klamm_client::consumer::{ConsumerConfig, OffsetReset, StartAt};
 use klamm_core::types::TopicPartition;
-use klamm_net::client::Client;
+use klamm_net_client::Consumer;
 
 use super::{Measured, Read, usage};
-use crate::connection::{AdminSession, entropy, spawn};
+use crate::connection::AdminSession;
+use crate::consuming::{cannot_consume, start};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::select_partitions;
@@ -27,16 +26,16 @@ pub(super) fn consume(context: &Context, read: &Read) -> Outcome {
         ..ConsumerConfig::default()
     };
     let before = read.target.pid.map(usage).transpose()?;
-    let mut client = spawn(&admin.runtime, Consumer::new(config, entropy()));
+    let mut consumer = start(&admin.runtime, config, 5_000);
     let silence = Duration::from_millis(read.target.cluster.timeout_ms().into());
-    let measured = admin.runtime.block_on(count_records(&mut client, starts, read.records, silence))?;
+    let measured = admin.runtime.block_on(count_records(&mut consumer, starts, read.records, silence))?;
     let after = read.target.pid.map(usage).transpose()?;
     measured.report(context, before, after);
     Ok(())
 }
 
 async fn count_records(
-    client: &mut Client<Consumer>,
+    consumer: &mut Consumer,
     starts: Vec<(TopicPartition, StartAt)>,
     wanted: u64,
     silence: Duration,
@@ -45,33 +44,15 @@ async fn count_records(
     let mut last = started;
     let mut measured =
         Measured { records: 0, bytes: 0, failed: 0, elapsed: Duration::ZERO, latencies_us: Vec::new() };
-    client.command(ConsumerCommand::Assign(starts)).await;
+    consumer.assign(starts).map_err(cannot_consume)?;
     while measured.records < wanted {
-        client.command(ConsumerCommand::Poll { max_records: 5_000, timeout_ms: 500 }).await;
-        loop {
-            match client.outcome().await {
-                Some(ConsumerOutcome::Polled(records)) => {
-                    for record in &records {
-                        measured.records += 1;
-                        measured.bytes += u64::try_from(record.payload_bytes()).expect("a size fits");
-                    }
-                    if !records.is_empty() {
-                        last = Instant::now();
-                    }
-                    break;
-                }
-                Some(ConsumerOutcome::Error(error)) => {
-                    return Err(Failure::new(Exit::Failure, "cannot consume", error));
-                }
-                Some(_) => {}
-                None => {
-                    return Err(Failure::new(
-                        Exit::Failure,
-                        "cannot consume",
-                        "the consumer stopped unexpectedly",
-                    ));
-                }
-            }
+        let records = consumer.poll_timeout(Duration::from_millis(500)).await.map_err(cannot_consume)?;
+        for record in &records {
+            measured.records += 1;
+            measured.bytes += u64::try_from(record.payload_bytes()).expect("a size fits");
+        }
+        if !records.is_empty() {
+            last = Instant::now();
         }
         if last.elapsed() > silence {
             let what = format!("only {} of {wanted} records arrived", measured.records);

@@ -4,15 +4,13 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use klamm_client::producer::{
-    Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
-};
-use klamm_net::client::Client;
+use klamm_client::producer::ProducerConfig;
+use klamm_net_client::{Delivery, Error, Producer, Record, RecordMetadata};
 use klamm_wire::Str;
 
 use super::{Load, Measured, usage};
 use crate::commands::produce::AcksChoice;
-use crate::connection::{entropy, runtime, spawn};
+use crate::connection::runtime;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 
@@ -37,10 +35,12 @@ pub(super) fn produce(context: &Context, load: &Load, rate: Option<u64>) -> Outc
     let mut tasks = Vec::new();
     for index in 0..producers {
         let share = load.records / producers + u64::from(index < load.records % producers);
-        let client = spawn(&runtime, Producer::new(config.clone(), entropy()));
+        let producer = Producer::new(&runtime.connector(), config.clone())
+            .map_err(|error| Failure::new(Exit::Usage, "invalid producer configuration", error))?;
         let pace = rate.map(|rate| Duration::from_nanos(1_000_000_000 * producers / rate));
         let writer = Writer {
-            client,
+            producer,
+            keys: load.keys,
             topic: load.target.topic.as_str().into(),
             payload: payload(load.size, index),
             window: config.buffer_memory / 2,
@@ -52,10 +52,14 @@ pub(super) fn produce(context: &Context, load: &Load, rate: Option<u64>) -> Outc
         Measured { records: 0, bytes: 0, failed: 0, elapsed: Duration::ZERO, latencies_us: Vec::new() };
     let mut first_error = None;
     for task in tasks {
-        let (latencies, failed, error) = runtime.block_on(task).expect("a writer does not panic");
+        let Results { latencies, failed, error, .. } =
+            runtime.block_on(task).expect("a writer does not panic");
         all.records += u64::try_from(latencies.len()).expect("a count fits");
         all.failed += failed;
-        all.latencies_us.extend(latencies);
+        match all.latencies_us.is_empty() {
+            true => all.latencies_us = latencies,
+            false => all.latencies_us.extend(latencies),
+        }
         first_error = first_error.or(error);
     }
     all.elapsed = started.elapsed();
@@ -82,7 +86,8 @@ fn payload(size: usize, seed: u64) -> Bytes {
 }
 
 struct Writer {
-    client: Client<Producer>,
+    producer: Producer,
+    keys: u64,
     topic: Str,
     payload: Bytes,
     /// Bytes under way at most.
@@ -91,95 +96,94 @@ struct Writer {
     pace: Option<Duration>,
 }
 
+/// Results are collected after so many records; that costs one read of the clock.
+const RECORDS_PER_ROUND: u64 = 32;
+
+struct Results {
+    /// Records under way, with the time of sending.
+    under_way: VecDeque<(Instant, Delivery)>,
+    /// In microseconds.
+    latencies: Vec<u64>,
+    failed: u64,
+    /// Why the first record failed.
+    error: Option<String>,
+}
+
 impl Writer {
-    /// Latencies in microseconds, failures, and why the first one failed.
-    ///
     /// With a pace, the clock of a record starts when it should have been sent: a broker that stalls cannot hide it
     /// by stalling the load ("coordinated omission").
-    async fn run(mut self, count: u64) -> (Vec<u64>, u64, Option<String>) {
-        let capacity = usize::try_from(count).unwrap_or(0);
-        let (mut latencies, mut failed, mut error) = (Vec::with_capacity(capacity), 0, None);
-        let mut sent_at: VecDeque<(u64, Option<Instant>)> = VecDeque::new();
-        let record_bytes = self.payload.len() + 100;
+    async fn run(self, count: u64) -> Results {
+        let latencies = Vec::with_capacity(usize::try_from(count).unwrap_or(0));
+        let mut results = Results { under_way: VecDeque::new(), latencies, failed: 0, error: None };
+        let under_way_max = (self.window / (self.payload.len() + 100)).max(1);
         let started = Instant::now();
-        let (mut next, mut under_way) = (0u64, 0usize);
-        let mut closing = false;
-        loop {
-            if next == count && !closing {
-                closing = true;
-                self.client.command(ProducerCommand::Close).await;
+        let mut now = started;
+        for number in 0..count {
+            let due = self.pace.map(|pace| started + pace * u32::try_from(number).unwrap_or(u32::MAX));
+            while let Some(due) = due.filter(|due| *due > Instant::now()) {
+                tokio::select! {
+                    biased;
+                    () = results.wait(), if !results.under_way.is_empty() => {}
+                    () = tokio::time::sleep_until(due.into()) => {}
+                }
             }
-            let may_send = next < count && (under_way + 1) * record_bytes <= self.window.max(record_bytes);
-            let due = self.pace.map(|pace| started + pace * u32::try_from(next).unwrap_or(u32::MAX));
-            let outcome = tokio::select! {
-                biased;
-                outcome = self.client.outcome() => outcome,
-                () = wait_until(due), if may_send => {
-                    let record = ProducerRecord {
-                        topic: self.topic.clone(),
-                        value: Some(self.payload.clone()),
-                        ..ProducerRecord::default()
-                    };
-                    sent_at.push_back((next, Some(due.unwrap_or_else(Instant::now))));
-                    under_way += 1;
-                    self.client.command(ProducerCommand::Send(RecordId(next), record)).await;
-                    next += 1;
-                    continue;
-                }
+            if results.under_way.len() >= under_way_max {
+                results.wait().await;
+                now = Instant::now();
+            } else if number.is_multiple_of(RECORDS_PER_ROUND) {
+                now = Instant::now();
+                results.collect(now);
+            }
+            let key = number.checked_rem(self.keys).map(u64::to_be_bytes);
+            let record = Record::to(&self.topic).value(&self.payload);
+            let record = match &key {
+                Some(key) => record.key(key),
+                None => record,
             };
-            match outcome {
-                Some(ProducerOutcome::Delivered { record, .. }) => {
-                    under_way -= 1;
-                    if let Some(at) = take(&mut sent_at, record.0) {
-                        latencies.push(u64::try_from(at.elapsed().as_micros()).unwrap_or(u64::MAX));
-                    }
-                }
-                Some(ProducerOutcome::Failed { record, reason, .. }) => {
-                    under_way -= 1;
-                    take(&mut sent_at, record.0);
-                    failed += 1;
-                    error.get_or_insert_with(|| reason.to_string());
-                }
-                Some(ProducerOutcome::Closed) | None => return (latencies, failed, error),
-                // Nothing is flushed, and there are no transactions.
-                Some(_) => {}
+            match self.producer.enqueue(record).await {
+                Ok(delivery) => results.under_way.push_back((due.unwrap_or(now), delivery)),
+                Err(error) => results.add(Duration::ZERO, Err(error)),
             }
         }
+        let rest = async {
+            while !results.under_way.is_empty() {
+                results.wait().await;
+            }
+        };
+        // Every record has its own result.
+        let _ = tokio::join!(self.producer.close(), rest);
+        results
     }
 }
 
-/// When a record was sent. Records are sent in the order of their numbers and mostly end in it, too.
-fn take(sent_at: &mut VecDeque<(u64, Option<Instant>)>, record: u64) -> Option<Instant> {
-    let first = sent_at.front()?.0;
-    let index = usize::try_from(record.checked_sub(first)?).ok()?;
-    let at = sent_at.get_mut(index)?.1.take();
-    while sent_at.front().is_some_and(|(_, at)| at.is_none()) {
-        sent_at.pop_front();
-    }
-    at
-}
-
-async fn wait_until(due: Option<Instant>) {
-    if let Some(due) = due
-        && due > Instant::now()
-    {
-        tokio::time::sleep_until(due.into()).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Goal: outcomes out of order find their time of sending, each once.
-    #[test]
-    fn a_time_of_sending_is_taken_once() {
+impl Results {
+    /// Waits for the oldest record. Nothing is lost if the future is dropped.
+    async fn wait(&mut self) {
+        let Some((sent, delivery)) = self.under_way.front_mut() else { return };
+        let (sent, result) = (*sent, delivery.await);
+        self.under_way.pop_front();
         let now = Instant::now();
-        let mut sent_at: VecDeque<_> = (5..8).map(|record| (record, Some(now))).collect();
-        assert_eq!(take(&mut sent_at, 6), Some(now));
-        assert_eq!(take(&mut sent_at, 6), None);
-        assert_eq!(take(&mut sent_at, 5), Some(now));
-        assert_eq!(sent_at.len(), 1);
-        assert_eq!(take(&mut sent_at, 99), None);
+        self.add(now - sent, result);
+        self.collect(now);
+    }
+
+    fn collect(&mut self, now: Instant) {
+        while let Some((sent, delivery)) = self.under_way.front_mut()
+            && let Some(result) = delivery.try_result()
+        {
+            let latency = now - *sent;
+            self.under_way.pop_front();
+            self.add(latency, result);
+        }
+    }
+
+    fn add(&mut self, latency: Duration, result: Result<RecordMetadata, Error>) {
+        match result {
+            Ok(_) => self.latencies.push(u64::try_from(latency.as_micros()).unwrap_or(u64::MAX)),
+            Err(error) => {
+                self.failed += 1;
+                self.error.get_or_insert_with(|| error.to_string());
+            }
+        }
     }
 }
