@@ -5,25 +5,21 @@ use std::io;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use klamm_client::consumer::{
-    Consumer, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerOutcome, ConsumerRecord, StartAt,
-};
-use klamm_client::{ClientEffect, ClientInput, ClientMachine};
-use klamm_core::time::{Now, Timestamp};
+use klamm_client::consumer::{ConsumerConfig, ConsumerError, ConsumerOptions, ConsumerRecord, StartAt};
 use klamm_core::types::{Offset, TopicPartition};
-use klamm_net::client::Client;
-use klamm_wire::{ErrorCode, Str};
+use klamm_net_client::{Cause, Consumer, Error, ErrorKind, Event, PollOptions};
+use klamm_wire::Str;
 
-use crate::connection::{ClusterOptions, Runtime, entropy, spawn, unanswered};
+use crate::connection::{ClusterOptions, Runtime, unanswered};
 use crate::exit::{Exit, Failure};
 use crate::logging::say;
 use crate::names;
 use crate::render::counted;
 use crate::stopping::StopRequest;
-use crate::waiting::watch;
+use crate::waiting::{login_failure, watch_peers};
 
 /// How long one poll waits, so that the other ends of a run are looked at in between.
-const POLL_MS: u32 = 200;
+const POLL: Duration = Duration::from_millis(200);
 /// How long closing may take; the group finds out by itself after its session timeout.
 const CLOSE_MAX: Duration = Duration::from_secs(5);
 /// What to do about partitions that do not get any further.
@@ -85,20 +81,33 @@ pub fn consume(
         }
     }
     let in_group = matches!(source, Source::Topics(_));
-    let mut client = spawn(runtime, Reader { consumer: Consumer::new(config, entropy()), in_group });
-    watch(runtime, &client);
+    let mut consumer = start(runtime, config, PollOptions::default().max_records);
+    watch_peers(runtime, consumer.peers());
     let stop = StopRequest::for_client();
+    match source {
+        Source::Topics(topics) => consumer.subscribe(topics),
+        Source::Partitions(partitions) => consumer.assign(partitions),
+    }
+    .map_err(cannot_consume)?;
     runtime.block_on(async {
-        client
-            .command(match source {
-                Source::Topics(topics) => ConsumerCommand::Subscribe(topics.into_iter().collect()),
-                Source::Partitions(partitions) => ConsumerCommand::Assign(partitions),
-            })
-            .await;
-        let consumed = run(&mut client, until, &stop, &mut take).await;
-        close(&mut client).await;
+        let consumed = run(&mut consumer, in_group, until, &stop, &mut take).await;
+        // The consumer logs a failed commit.
+        if tokio::time::timeout(CLOSE_MAX, consumer.close()).await.is_err() {
+            tracing::warn!("the coordinator did not respond to the request to leave the group");
+        }
         consumed
     })
+}
+
+/// A consumer that never fails for lack of brokers: commands have their own timeouts.
+pub(crate) fn start(runtime: &Runtime, config: ConsumerConfig, max_records: usize) -> Consumer {
+    let mut poll = PollOptions::default();
+    (poll.max_records, poll.api_timeout_ms) = (max_records, u32::MAX);
+    Consumer::new(&runtime.connector(), config, ConsumerOptions::default(), poll)
+}
+
+pub(crate) fn cannot_consume(error: Error) -> Failure {
+    Failure::new(Exit::Failure, "cannot consume", error)
 }
 
 /// Where partitions end for somebody who reads as `config` says: committed records end before the first open transaction.
@@ -111,15 +120,12 @@ pub fn ends(
     partitions: &BTreeSet<TopicPartition>,
     reach: &ClusterOptions,
 ) -> Result<BTreeMap<TopicPartition, Offset>, Failure> {
-    let consumer = Consumer::new(ConsumerConfig { group: None, ..config.clone() }, entropy());
-    let mut client = spawn(runtime, Reader { consumer, in_group: false });
+    let mut consumer = start(runtime, ConsumerConfig { group: None, ..config.clone() }, 1);
+    consumer.assign(partitions.iter().map(|name| (name.clone(), StartAt::Latest))).map_err(cannot_consume)?;
     let look = async {
-        let at_end = partitions.iter().map(|name| (name.clone(), StartAt::Latest)).collect();
-        client.command(ConsumerCommand::Assign(at_end)).await;
         loop {
-            client.command(ConsumerCommand::Poll { max_records: 1, timeout_ms: 20 }).await;
-            let (_, standing) = next_poll(&mut client, false).await?;
-            let known = standing.positions.into_iter().map(|(name, position)| Some((name, position?)));
+            next_poll(&mut consumer, false, Duration::from_millis(20)).await?;
+            let known = consumer.positions().into_iter().map(|(name, position)| Some((name, position?)));
             if let Some(ends) = known.collect() {
                 return Ok(ends);
             }
@@ -132,54 +138,7 @@ pub fn ends(
     })
 }
 
-/// A consumer that says with each poll where it stands. Records do not tell: markers of transactions may be the last in a
-/// log, and compaction leaves gaps.
-struct Reader {
-    consumer: Consumer,
-    in_group: bool,
-}
-
-/// What a [`Reader`] tells.
-enum Told {
-    Polled(Vec<ConsumerRecord>, Standing),
-    Other(ConsumerOutcome),
-}
-
-impl ClientMachine for Reader {
-    type Command = ConsumerCommand;
-    type Outcome = Told;
-
-    fn handle(&mut self, now: Now, input: ClientInput<ConsumerCommand>, fx: &mut Vec<ClientEffect<Told>>) {
-        let mut effects = Vec::new();
-        self.consumer.handle(now, input, &mut effects);
-        fx.extend(effects.into_iter().map(|effect| match effect {
-            ClientEffect::Connect(node) => ClientEffect::Connect(node),
-            ClientEffect::Send(node, request) => ClientEffect::Send(node, request),
-            ClientEffect::Disconnect(node) => ClientEffect::Disconnect(node),
-            ClientEffect::Refused(node, why) => ClientEffect::Refused(node, why),
-            ClientEffect::Outcome(ConsumerOutcome::Polled(records)) => {
-                ClientEffect::Outcome(Told::Polled(records, self.standing()))
-            }
-            ClientEffect::Outcome(other) => ClientEffect::Outcome(Told::Other(other)),
-        }));
-    }
-
-    fn next_deadline(&self) -> Option<Timestamp> {
-        self.consumer.next_deadline()
-    }
-}
-
-impl Reader {
-    fn standing(&self) -> Standing {
-        let position = |name: &TopicPartition| (name.clone(), self.consumer.position(name));
-        Standing {
-            has_its_share: !self.in_group || self.consumer.is_stable(),
-            positions: self.consumer.assignment().map(position).collect(),
-        }
-    }
-}
-
-/// Where a consumer stands.
+/// Where a consumer stands. Records do not tell: markers of transactions may be the last in a log, and compaction leaves gaps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Standing {
     /// Its group has given it its partitions, or it has chosen them itself.
@@ -213,7 +172,8 @@ fn patience(reach: &ClusterOptions) -> Duration {
 }
 
 async fn run(
-    client: &mut Client<Reader>,
+    consumer: &mut Consumer,
+    in_group: bool,
     until: &Until,
     stop: &StopRequest,
     take: &mut impl FnMut(&ConsumerRecord) -> io::Result<()>,
@@ -238,22 +198,18 @@ async fn run(
         if left == 0 {
             return Ok(consumed);
         }
-        let max_records = usize::try_from(left.min(500)).expect("at most 500");
-        client.command(ConsumerCommand::Poll { max_records, timeout_ms: POLL_MS }).await;
-        let polled = tokio::select! {
-            stopped = &mut stopped => stopped.map(|()| None),
-            polled = next_poll(client, until.tells) => polled.map(Some),
+        let mut records = tokio::select! {
+            biased;
+            stopped = &mut stopped => return stopped.map(|()| Consumed { interrupted: true, ..consumed }),
+            polled = next_poll(consumer, until.tells, POLL) => polled?,
         };
-        let (records, standing) = match polled {
-            Ok(Some(polled)) => polled,
-            ended => {
-                call_off(client).await;
-                return ended.map(|_| Consumed { interrupted: true, ..consumed });
-            }
-        };
+        if let Some(left) = usize::try_from(left).ok().filter(|left| *left < records.len()) {
+            consumer.put_back(records.split_off(left));
+        }
         for (index, record) in records.iter().enumerate() {
             if let Err(error) = take(record) {
-                give_back(client, &records[index..]).await;
+                // Closing commits whatever was returned, and these were not written.
+                consumer.put_back(records.split_off(index));
                 return match error.kind() {
                     io::ErrorKind::BrokenPipe => Ok(consumed),
                     _ => Err(Failure::new(Exit::Failure, "cannot write the output", error)),
@@ -268,6 +224,8 @@ async fn run(
             return Ok(Consumed { silent: true, ..consumed });
         }
         let Some(ends) = &until.ends else { continue };
+        let standing =
+            Standing { has_its_share: !in_group || consumer.is_stable(), positions: consumer.positions() };
         let Some(what) = standing.missing(ends) else { return Ok(consumed) };
         if !records.is_empty() || missing.as_ref() != Some(&what) {
             (missing, missing_since) = (Some(what), Instant::now());
@@ -282,73 +240,45 @@ async fn run(
     }
 }
 
-/// Ends a poll whose records nobody wants any more.
-async fn call_off(client: &mut Client<Reader>) {
-    while let Some(told) = client.outcome().await {
-        if let Told::Polled(records, _) = told {
-            return give_back(client, &records).await;
-        }
-    }
-}
-
-/// Goes back before these records: the farewell commits whatever was handed out, and they were not written.
-async fn give_back(client: &Client<Reader>, records: &[ConsumerRecord]) {
-    for (name, offset) in firsts(records) {
-        client.command(ConsumerCommand::Seek(name, StartAt::Offset(offset))).await;
-    }
-}
-
-/// The first offset of each partition.
-fn firsts(records: &[ConsumerRecord]) -> BTreeMap<TopicPartition, Offset> {
-    let mut firsts = BTreeMap::new();
-    for record in records {
-        firsts.entry(record.partition.clone()).or_insert(record.offset);
-    }
-    firsts
-}
-
+/// The next records; none after the timeout. Nothing is lost if the future is dropped.
 async fn next_poll(
-    client: &mut Client<Reader>,
+    consumer: &mut Consumer,
     tells: bool,
-) -> Result<(Vec<ConsumerRecord>, Standing), Failure> {
-    loop {
-        let outcome = match client.outcome().await {
-            Some(Told::Polled(records, standing)) => return Ok((records, standing)),
-            Some(Told::Other(outcome)) => outcome,
-            None => {
-                return Err(Failure::new(
-                    Exit::Failure,
-                    "cannot consume",
-                    "the consumer stopped unexpectedly",
-                ));
-            }
-        };
-        match outcome {
-            ConsumerOutcome::Error(error) => on_error(&error)?,
-            ConsumerOutcome::Committed { error, .. } if error != ErrorCode::NONE => {
-                tracing::warn!(%error, "offsets were not committed");
-            }
-            ConsumerOutcome::Assigned(partitions) if tells => {
+    timeout: Duration,
+) -> Result<Vec<ConsumerRecord>, Failure> {
+    let deadline = tokio::time::Instant::now() + timeout;
+    while let Ok(event) = tokio::time::timeout_at(deadline, consumer.next_event()).await {
+        match event {
+            Ok(Event::Records(records)) => return Ok(records),
+            Ok(Event::Assigned(partitions)) if tells => {
                 say(&match partitions.is_empty() {
                     true => "the group has assigned no partition to this member".to_owned(),
                     false => format!("the group has assigned {} to this member", named(&partitions)),
                 });
             }
-            ConsumerOutcome::Lost(partitions) if tells => {
+            Ok(Event::Lost(partitions)) if tells => {
                 say(&format!("this member has lost its assignment of {}", named(&partitions)));
             }
-            ConsumerOutcome::Assigned(partitions) => {
+            Ok(Event::Assigned(partitions)) => {
                 tracing::info!(partitions = %named(&partitions), "partitions assigned")
             }
-            ConsumerOutcome::Revoked(partitions) => {
+            Ok(Event::Revoked(partitions)) => {
                 tracing::info!(partitions = %named(&partitions), "partitions revoked")
             }
-            ConsumerOutcome::Lost(partitions) => {
+            Ok(Event::Lost(partitions)) => {
                 tracing::warn!(partitions = %named(&partitions), "partitions lost")
             }
-            _ => {}
+            Ok(_) => {}
+            Err(error) => match error.cause() {
+                Some(Cause::Consumer(error)) => on_error(error)?,
+                _ if error.kind() == ErrorKind::Authentication => {
+                    return Err(login_failure(&consumer.peers(), &error).await);
+                }
+                _ => return Err(cannot_consume(error)),
+            },
         }
     }
+    Ok(Vec::new())
 }
 
 /// A few partitions by name, many by number.
@@ -378,24 +308,6 @@ fn on_error(error: &ConsumerError) -> Result<(), Failure> {
     }
 }
 
-async fn close(client: &mut Client<Reader>) {
-    client.command(ConsumerCommand::Close).await;
-    let closed = async {
-        while let Some(told) = client.outcome().await {
-            match told {
-                Told::Other(ConsumerOutcome::Closed) => return,
-                Told::Other(ConsumerOutcome::Committed { error, .. }) if error != ErrorCode::NONE => {
-                    tracing::warn!(%error, "offsets were not committed");
-                }
-                _ => {}
-            }
-        }
-    };
-    if tokio::time::timeout(CLOSE_MAX, closed).await.is_err() {
-        tracing::warn!("the coordinator did not respond to the request to leave the group");
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -421,22 +333,5 @@ mod tests {
         assert!(missing(standing(true, &[(0, None)])).is_some(), "it may have a record");
         assert_eq!(missing(standing(true, &[(2, Some(7))])), None, "others have the rest");
         assert!(missing(standing(false, &[])).is_some(), "the group may still give it some");
-    }
-
-    /// Goal: what was not written is consumed again, from the first such record of each partition.
-    #[test]
-    fn what_is_given_back_begins_with_its_first_record() {
-        let record = |(partition, offset): (i32, Offset)| ConsumerRecord {
-            partition: at(partition),
-            offset,
-            leader_epoch: 0,
-            timestamp_ms: 0,
-            is_log_append_time: false,
-            key: None,
-            value: None,
-            headers: Vec::new(),
-        };
-        let records: Vec<_> = [(1, 8), (1, 9), (0, 3), (0, 4)].map(record).into();
-        assert_eq!(firsts(&records), BTreeMap::from([(at(0), 3), (at(1), 8)]));
     }
 }

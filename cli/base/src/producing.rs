@@ -1,27 +1,29 @@
 //! Lines in, records out: what `produce` and Kafka's console producer share.
 
-use std::collections::HashMap;
+use std::collections::VecDeque;
 use std::io::{self, BufRead, Read as _};
 use std::pin::pin;
 
 use bytes::Bytes;
-use klamm_client::producer::{
-    Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError,
-};
-use klamm_net::client::Client;
-use klamm_wire::ErrorCode;
+use klamm_client::producer::{ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError};
+use klamm_core::types::TopicPartition;
+use klamm_net_client::{Cause, Delivery, Error, ErrorKind, Producer, Record, RecordMetadata};
+use klamm_wire::{ErrorCode, Str};
 use tokio::sync::mpsc;
 
-use crate::connection::{ClusterOptions, entropy, runtime, spawn};
+use crate::connection::{ClusterOptions, runtime};
 use crate::exit::{Exit, Failure};
 use crate::names;
 use crate::stopping::StopRequest;
-use crate::waiting::watch;
+use crate::waiting::{login_failure, watch_peers};
 
 /// Bytes of a line, or a broker would not even read the request: its `socket.request.max.bytes`, if nobody has changed it.
 const LINE_BYTES_MAX: u64 = 104_857_600;
 /// Lines read ahead of the producer.
 const LINES_WAITING_MAX: usize = 1024;
+
+/// Records whose outcome is not told yet, because that of an earlier one is missing.
+const UNTOLD_MAX: usize = 1 << 20;
 
 /// How a run of a producer ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -104,7 +106,7 @@ pub struct Records {
     pub in_flight: Option<usize>,
 }
 
-/// Writes every line of `input` as one record, in order. `tell` sees each outcome.
+/// Writes every line of `input` as one record, in order. `tell` sees each outcome, in the order of the lines.
 ///
 /// `reach` says how brokers are spoken to. With a `transactional.id` everything is one transaction, or one for every so many records; the last one is aborted if
 /// the run is broken off.
@@ -120,51 +122,41 @@ pub fn produce_lines(
     records: Records,
     mut tell: impl FnMut(&ProducerOutcome),
 ) -> Result<Tally, Failure> {
-    let window = config.buffer_memory / 2;
     let is_transactional = config.transactional_id.is_some();
     config.transactional_id.iter().try_for_each(names::check)?;
     let runtime = runtime(reach)?;
-    let mut client = spawn(&runtime, Producer::new(config, entropy()));
-    watch(&runtime, &client);
+    let producer = Producer::new(&runtime.connector(), config)
+        .map_err(|error| Failure::new(Exit::Usage, "invalid producer configuration", error))?;
+    watch_peers(&runtime, producer.peers());
     let (lines, lines_in) = mpsc::channel(LINES_WAITING_MAX);
     std::thread::spawn(move || read_lines(input, &lines));
     let stop = StopRequest::for_client();
+    let mut feed = Feed {
+        producer,
+        tell: &mut tell,
+        tally: Tally::default(),
+        untold: VecDeque::new(),
+        next: 0,
+        is_transactional,
+        is_open: false,
+        refusal: None,
+        records,
+    };
     runtime.block_on(async {
-        let mut feed = Feed {
-            stop,
-            lines: lines_in,
-            tally: Tally::default(),
-            sizes: HashMap::new(),
-            bytes: 0,
-            next: 0,
-            is_transactional,
-            is_open: false,
-            records,
-        };
         if is_transactional {
-            client.command(ProducerCommand::InitTransactions).await;
-            feed.wait_for_transaction(&mut client, &mut tell).await;
+            let result = feed.producer.init_transactions().await;
+            feed.on_transaction(result, &ProducerOutcome::Initialized);
         }
-        let broken = match feed.tally.transaction_error {
-            None => feed.run(&mut client, &mut parse, &mut tell, window).await,
-            Some(_) => None,
-        };
-        let is_whole = broken.is_none() && !feed.tally.interrupted && feed.tally.transaction_error.is_none();
-        if feed.is_open && is_whole {
-            feed.commit(&mut client, &mut tell).await;
+        let broken = feed.run(lines_in, &mut *parse, &stop).await;
+        if feed.is_open
+            && broken.is_none()
+            && !feed.tally.interrupted
+            && feed.tally.transaction_error.is_none()
+        {
+            feed.commit().await;
         }
-        client.command(ProducerCommand::Close).await;
-        while let Some(outcome) = client.outcome().await {
-            feed.tally.add(&outcome);
-            tell(&outcome);
-            if outcome == ProducerOutcome::Closed {
-                break;
-            }
-        }
-        match broken {
-            Some(failure) => Err(failure),
-            None => Ok(feed.tally),
-        }
+        feed.close().await?;
+        broken.map_or(Ok(feed.tally), Err)
     })
 }
 
@@ -205,119 +197,182 @@ fn read_line(input: &mut impl BufRead, bytes_max: u64) -> io::Result<Option<Vec<
 }
 
 /// From lines to the producer, with a bound on what is under way.
-struct Feed {
-    stop: StopRequest,
-    lines: mpsc::Receiver<io::Result<Vec<u8>>>,
+struct Feed<'a> {
+    producer: Producer,
+    tell: &'a mut dyn FnMut(&ProducerOutcome),
     tally: Tally,
-    sizes: HashMap<u64, usize>,
-    bytes: usize,
+    untold: VecDeque<(RecordId, Str, Delivery)>,
     next: u64,
     is_transactional: bool,
     /// A transaction has begun: with its first record, so that none is empty.
     is_open: bool,
+    /// Authentication has failed.
+    refusal: Option<Error>,
     records: Records,
 }
 
-impl Feed {
+impl Feed<'_> {
     async fn run(
         &mut self,
-        client: &mut Client<Producer>,
-        parse: &mut Box<ParseLine>,
-        tell: &mut impl FnMut(&ProducerOutcome),
-        window: usize,
+        mut lines: mpsc::Receiver<io::Result<Vec<u8>>>,
+        parse: &mut ParseLine,
+        stop: &StopRequest,
     ) -> Option<Failure> {
-        let stop = self.stop.clone();
         let mut stopped = pin!(stop.requested());
-        loop {
-            tokio::select! {
+        let untold_max = self.records.in_flight.unwrap_or(UNTOLD_MAX).max(1);
+        while self.tally.transaction_error.is_none() && self.refusal.is_none() {
+            if self.is_open && self.tally.failed > 0 {
+                // The transaction has failed with its record; the attempt to commit says how.
+                self.commit().await;
+                break;
+            }
+            let takes_more = self.untold.len() < untold_max;
+            let line = tokio::select! {
                 biased;
                 () = &mut stopped => {
                     self.tally.interrupted = true;
-                    return None;
+                    break;
                 }
-                outcome = client.outcome() => match outcome {
-                    Some(outcome) => {
-                        self.on_outcome(&outcome, tell);
-                        if self.tally.transaction_error.is_some() {
-                            return None;
-                        }
-                    }
-                    None => return None,
-                },
-                line = self.lines.recv(), if self.bytes < window && self.takes_more() => match line {
-                    None => return None,
-                    Some(Err(error)) => {
-                        return Some(Failure::new(Exit::Failure, "cannot read the input", error));
-                    }
-                    Some(Ok(line)) => match parse(line) {
-                        Ok(Some(record)) => {
-                            if let Err(failure) = names::check(&record.topic) {
-                                return Some(failure);
-                            }
-                            self.send(client, record).await;
-                            if self.records.per_transaction.is_some_and(|count| self.next.is_multiple_of(count)) {
-                                self.commit(client, tell).await;
-                                if self.tally.transaction_error.is_some() {
-                                    return None;
-                                }
-                            }
-                        }
-                        Ok(None) => {}
-                        Err(why) => {
-                            let what = format!("cannot parse line {}", self.next + 1);
-                            return Some(Failure::new(Exit::Failure, what, why));
-                        }
-                    },
-                },
+                () = self.tell_first(), if !self.untold.is_empty() => continue,
+                line = lines.recv(), if takes_more => line?,
+            };
+            let record = match line.map(&mut *parse) {
+                Ok(Ok(Some(record))) => record,
+                Ok(Ok(None)) => continue,
+                Ok(Err(why)) => {
+                    return Some(Failure::new(
+                        Exit::Failure,
+                        format!("cannot parse line {}", self.next + 1),
+                        why,
+                    ));
+                }
+                Err(error) => return Some(Failure::new(Exit::Failure, "cannot read the input", error)),
+            };
+            if let Err(failure) = names::check(&record.topic) {
+                return Some(failure);
+            }
+            self.send(record).await;
+            let is_full = self.records.per_transaction.is_some_and(|count| self.next.is_multiple_of(count));
+            if is_full && self.is_open && self.tally.transaction_error.is_none() {
+                self.commit().await;
             }
         }
+        None
     }
 
-    fn takes_more(&self) -> bool {
-        self.records.in_flight.is_none_or(|most| self.sizes.len() < most)
-    }
-
-    async fn send(&mut self, client: &Client<Producer>, record: ProducerRecord) {
+    async fn send(&mut self, record: ProducerRecord) {
         if self.is_transactional && !self.is_open {
-            client.command(ProducerCommand::BeginTransaction).await;
-            self.is_open = true;
+            // If it fails, so does the record.
+            self.is_open = self.producer.begin_transaction().is_ok();
         }
-        let size = record.size_upper_bound();
-        self.sizes.insert(self.next, size);
-        self.bytes += size;
-        client.command(ProducerCommand::Send(RecordId(self.next), record)).await;
+        let id = RecordId(self.next);
         self.next += 1;
-    }
-
-    async fn commit(&mut self, client: &mut Client<Producer>, tell: &mut impl FnMut(&ProducerOutcome)) {
-        client.command(ProducerCommand::EndTransaction { commits: true }).await;
-        self.is_open = false;
-        self.wait_for_transaction(client, tell).await;
-    }
-
-    /// Until the producer has its transactional id, or its transaction is decided.
-    async fn wait_for_transaction(
-        &mut self,
-        client: &mut Client<Producer>,
-        tell: &mut impl FnMut(&ProducerOutcome),
-    ) {
-        while let Some(outcome) = client.outcome().await {
-            self.on_outcome(&outcome, tell);
-            if let ProducerOutcome::Initialized
-            | ProducerOutcome::TransactionEnded { .. }
-            | ProducerOutcome::TransactionFailed { .. } = outcome
-            {
-                return;
+        let enqueued = loop {
+            match self.producer.try_enqueue(&Record::from(&record)) {
+                // Not within max.block.ms only: the earlier records have a timeout of their own.
+                Err(error) if error.kind() == ErrorKind::BufferFull && !self.untold.is_empty() => {
+                    self.tell_first().await
+                }
+                Err(error) if error.kind() == ErrorKind::BufferFull => {
+                    break self.producer.enqueue(Record::from(&record)).await;
+                }
+                result => break result,
+            }
+        };
+        match enqueued {
+            Ok(delivery) => self.untold.push_back((id, record.topic, delivery)),
+            Err(error) => {
+                self.on_record(id, record.topic, Err(error.clone()));
+                if self.is_transactional {
+                    self.on_transaction_error(&error);
+                }
             }
         }
     }
 
-    fn on_outcome(&mut self, outcome: &ProducerOutcome, tell: &mut impl FnMut(&ProducerOutcome)) {
-        if let ProducerOutcome::Delivered { record, .. } | ProducerOutcome::Failed { record, .. } = outcome {
-            self.bytes -= self.sizes.remove(&record.0).unwrap_or(0);
+    /// Waits for the oldest record. Nothing is lost if the future is dropped.
+    async fn tell_first(&mut self) {
+        let Some((_, _, delivery)) = self.untold.front_mut() else { return };
+        let result = delivery.await;
+        let (id, topic, _) = self.untold.pop_front().expect("it was awaited");
+        self.on_record(id, topic, result);
+    }
+
+    async fn tell_all(&mut self) {
+        while !self.untold.is_empty() {
+            self.tell_first().await;
         }
+    }
+
+    async fn commit(&mut self) {
+        let result = self.producer.commit_transaction().await;
+        self.is_open = false;
+        if result.is_ok() {
+            self.tell_all().await;
+        }
+        self.on_transaction(result, &ProducerOutcome::TransactionEnded { committed: true });
+    }
+
+    async fn close(&mut self) -> Result<(), Failure> {
+        let producer = self.producer.clone();
+        if self.refusal.is_none() && !self.is_transactional {
+            // Every record has its own result.
+            let _ = tokio::join!(producer.flush(), self.tell_all());
+        }
+        if let Some(error) = &self.refusal {
+            return Err(login_failure(&producer.peers(), error).await);
+        }
+        let _ = tokio::join!(producer.close(), self.tell_all());
+        self.on_outcome(&ProducerOutcome::Closed);
+        Ok(())
+    }
+
+    fn on_record(&mut self, record: RecordId, topic: Str, result: Result<RecordMetadata, Error>) {
+        let outcome = match result {
+            Ok(RecordMetadata { partition, offset, timestamp_ms, .. }) => ProducerOutcome::Delivered {
+                record,
+                partition: TopicPartition { topic, partition },
+                offset,
+                timestamp_ms,
+            },
+            Err(error) if error.kind() == ErrorKind::Authentication => return self.refusal = Some(error),
+            Err(error) => {
+                let reason = match error.cause() {
+                    Some(Cause::Send(reason)) => *reason,
+                    _ if self.is_transactional => SendError::TransactionFailed,
+                    _ => SendError::Closed,
+                };
+                ProducerOutcome::Failed { record, reason, maybe_written: error.is_outcome_unknown() }
+            }
+        };
+        self.on_outcome(&outcome);
+    }
+
+    fn on_transaction(&mut self, result: Result<(), Error>, success: &ProducerOutcome) {
+        match result {
+            Ok(()) => self.on_outcome(success),
+            Err(error) if error.kind() == ErrorKind::Authentication => self.refusal = Some(error),
+            Err(error) => self.on_transaction_error(&error),
+        }
+    }
+
+    fn on_transaction_error(&mut self, error: &Error) {
+        let code = error.code().unwrap_or(match error.kind() {
+            ErrorKind::RecordTooLarge => ErrorCode::MESSAGE_TOO_LARGE,
+            ErrorKind::InvalidUse => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            _ => ErrorCode::REQUEST_TIMED_OUT,
+        });
+        let is_fatal = matches!(error.kind(), ErrorKind::TransactionFatal | ErrorKind::Unreachable);
+        self.on_outcome(&ProducerOutcome::TransactionFailed {
+            error: code,
+            is_fatal,
+            maybe_committed: error.is_outcome_unknown(),
+        });
+    }
+
+    fn on_outcome(&mut self, outcome: &ProducerOutcome) {
         self.tally.add(outcome);
-        tell(outcome);
+        (self.tell)(outcome);
     }
 }
 

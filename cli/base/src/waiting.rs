@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use klamm_client::{ClientMachine, NodeRef};
-use klamm_net::client::{Client, Peer};
+use klamm_net::client::{Client, Peer, Peers};
 use klamm_wire::ApiKey;
 use tokio::runtime::Runtime;
 
@@ -23,7 +23,11 @@ where
     M::Command: Send,
     M::Outcome: Send,
 {
-    let peers = client.peers();
+    watch_peers(runtime, client.peers());
+}
+
+/// As [`watch`], for an async client.
+pub(crate) fn watch_peers(runtime: &Runtime, peers: Peers) {
     runtime.spawn(async move {
         let mut watch = Watch::default();
         loop {
@@ -35,6 +39,17 @@ where
             watch.look(&all).iter().for_each(|sentence| say(sentence));
         }
     });
+}
+
+/// The failure for an authentication error of an async client, whose driver task records the reason a moment later.
+pub(crate) async fn login_failure(peers: &Peers, error: &klamm_net_client::Error) -> Failure {
+    while let Some(all) = peers.all() {
+        if let Some(failure) = all.iter().find_map(refused_login) {
+            return failure;
+        }
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    Failure::new(Exit::Failure, "authentication failed", error)
 }
 
 /// Nobody is let in with the same password later: whoever is refused does not wait.
