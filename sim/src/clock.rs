@@ -13,6 +13,12 @@ use crate::random::Stream;
 
 const BILLION: u128 = 1_000_000_000;
 
+/// Clocks gain or lose so many nanoseconds a second at most.
+pub(crate) const DRIFT_MAX: u64 = 200_000;
+
+/// How long every request keeps a node busy, as nodes that want to know are told.
+pub(crate) const WORK: Duration = Duration::from_millis(2);
+
 /// True time: nanoseconds since the world began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(pub u64);

@@ -5,8 +5,6 @@
 
 use core::fmt::Write as _;
 
-use klamm_core::flaw::Flaw;
-
 use crate::faults::Wanted;
 use crate::hash::Digest;
 use crate::run::{Options, Outcome};
@@ -37,8 +35,11 @@ pub fn write(outcome: &Outcome, options: &Options) -> String {
         let _ = writeln!(text, "commit {commit}");
     }
     let _ = writeln!(text, "seed {}", outcome.seed);
-    if let Some(flaw) = options.flaw {
-        let _ = writeln!(text, "flaw {}", flaw.slug());
+    if let Some(workload) = &options.workload {
+        let _ = writeln!(text, "workload {}", workload.name());
+    }
+    if let Some(bug) = options.bug() {
+        let _ = writeln!(text, "flaw {bug}");
     }
     if options.size != Size::Any {
         let _ = writeln!(text, "machines {}", options.size.word());
@@ -71,7 +72,7 @@ pub fn read(text: &str) -> Result<Recorded, String> {
     }
     let (mut seed, mut digest, mut failure) = (None, None, None);
     let mut options = Options::default();
-    let mut version = String::new();
+    let (mut version, mut workload) = (String::new(), None);
     for (index, line) in lines {
         let (key, value) = line.split_once(' ').unwrap_or((line, ""));
         let wrong = || format!("line {}: {value:?} is no {key}", index + 1);
@@ -79,7 +80,13 @@ pub fn read(text: &str) -> Result<Recorded, String> {
             "version" => value.clone_into(&mut version),
             "commit" => version = format!("{version} (commit {value})"),
             "seed" => seed = Some(value.parse().map_err(|_| wrong())?),
-            "flaw" => options.flaw = Some(Flaw::from_slug(value).ok_or_else(wrong)?),
+            "workload" => {
+                workload = Some(value);
+                options
+                    .select(workload, options.bug())
+                    .map_err(|error| format!("line {}: {error}", index + 1))?;
+            }
+            "flaw" => options.select(workload, Some(value)).map_err(|_| wrong())?,
             "machines" => options.size = Size::parse(value).ok_or_else(wrong)?,
             "without" => {
                 let name = Some(value).filter(|name| crate::faults::can_be_left_out(name));
@@ -107,6 +114,8 @@ pub fn read(text: &str) -> Result<Recorded, String> {
 
 #[cfg(test)]
 mod tests {
+    use klamm_core::flaw::Flaw;
+
     use super::*;
     use crate::checkers::{Check, Violation};
     use crate::clock::Time;

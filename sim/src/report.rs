@@ -7,7 +7,8 @@ use core::fmt::Write as _;
 
 use crate::campaign::{CampaignOptions, Failure, Summary};
 use crate::coverage::Point;
-use crate::faults::TABLE;
+use crate::faults::FaultKind;
+use crate::json::quoted;
 use crate::run::{AUDIT_POWER_LOSS, Options};
 use crate::settings::SettingCounts;
 use crate::swarm::{SWARM, Size};
@@ -68,11 +69,20 @@ impl Report<'_> {
 
     /// Points that were never reached, if there were enough runs for that to mean something.
     pub fn never_reached(&self) -> Vec<Point> {
-        if self.summary.runs.len() < ENOUGH_SEEDS {
-            Vec::new()
-        } else {
-            self.summary.coverage.never().collect()
-        }
+        if self.expects_coverage() { self.summary.coverage.never().collect() } else { Vec::new() }
+    }
+
+    /// A workload uses only a part of the broker.
+    fn expects_coverage(&self) -> bool {
+        self.summary.runs.len() >= ENOUGH_SEEDS && self.options.run.workload.is_none()
+    }
+
+    /// How often each fault was injected; nothing for a campaign without runs.
+    fn strikes(&self) -> impl Iterator<Item = (&'static FaultKind, u64)> {
+        self.options
+            .run
+            .fault_kinds()
+            .filter_map(|(index, kind)| Some((kind, *self.summary.strikes.get(index)?)))
     }
 
     /// In how many runs each duration and size of the configuration took effect.
@@ -83,7 +93,7 @@ impl Report<'_> {
     /// A line with the settings that never took effect, if there are any, and enough runs for that to mean something.
     pub fn settings_without_effect(&self) -> Option<String> {
         let never = self.settings().never();
-        (self.summary.runs.len() >= ENOUGH_SEEDS && !never.is_empty())
+        (self.expects_coverage() && !never.is_empty())
             .then(|| format!("never took effect: {}", never.join(", ")))
     }
 
@@ -119,12 +129,15 @@ impl Report<'_> {
         };
         let mut figures = vec![
             ("runs", format!("{} from seed {}", summary.runs.len(), self.options.first_seed)),
-            ("flaw", self.options.run.flaw.map_or("none".to_owned(), |flaw| flaw.slug().to_owned())),
+            ("flaw", self.options.run.bug().unwrap_or("none").to_owned()),
             ("events", format!("{}{}", summary.events, speed(summary.events, ""))),
             ("simulated", format!("{seconds} s{}", speed(seconds, " s"))),
             ("records", summary.counts.to_string()),
             ("waivers", self.used_waivers()),
         ];
+        if let Some(workload) = &self.options.run.workload {
+            figures.insert(1, ("workload", workload.name().to_owned()));
+        }
         if self.wall_ms > 0 {
             let (seconds, milliseconds) = (self.wall_ms / 1000, self.wall_ms % 1000);
             let wall = format!("{seconds}.{milliseconds:03} s on {} threads", self.options.jobs);
@@ -151,13 +164,17 @@ impl Report<'_> {
             let _ = writeln!(text, "  again: {}", self.replay_line(failure));
         }
         text.push_str("\nfaults (strikes)\n");
-        for (kind, count) in TABLE.iter().zip(&self.summary.strikes) {
+        for (kind, count) in self.strikes() {
             let _ = writeln!(text, "  {:<20} {} {count:>9}", kind.name, kind.letter);
         }
-        let never = pairs::never_met(self.summary);
-        let met = pairs::all() - never.len();
-        let _ = writeln!(text, "  pairs of faults that met in one run: {met} of {}", pairs::all());
-        if !never.is_empty() && self.summary.runs.len() >= ENOUGH_SEEDS {
+        let never = pairs::never_met(self.summary, &self.options.run);
+        let met = pairs::all(&self.options.run) - never.len();
+        let _ = writeln!(
+            text,
+            "  pairs of faults that met in one run: {met} of {}",
+            pairs::all(&self.options.run)
+        );
+        if !never.is_empty() && self.expects_coverage() {
             let names: Vec<String> =
                 never.iter().map(|(first, second)| format!("{first}+{second}")).collect();
             let _ = writeln!(text, "  never met: {}", names.join(", "));
@@ -190,7 +207,7 @@ impl Report<'_> {
     pub fn json(&self) -> String {
         let summary = self.summary;
         let mut json = String::from("{");
-        let flaw = self.options.run.flaw.map_or("null".to_owned(), |flaw| quoted(flaw.slug()));
+        let flaw = self.options.run.bug().map_or("null".to_owned(), quoted);
         let _ = write!(
             json,
             "\"holds\":{},\"verdict\":{},\"first_seed\":{},\"runs\":{},\"flaw\":{flaw},\"events\":{},\
@@ -209,12 +226,15 @@ impl Report<'_> {
         );
         let commit = summary.commit().map_or("null".to_owned(), |commit| quoted(&commit));
         let _ = write!(json, ",\"commit\":{commit},\"records\":{}", summary.counts.json());
+        if let Some(workload) = &self.options.run.workload {
+            let _ = write!(json, ",\"workload\":{}", quoted(workload.name()));
+        }
         let failures = summary.failures.values().map(|failure| {
             format!(
                 "{{\"seed\":{},\"check\":\"{}\",\"object\":{},\"sentence\":{},\"time\":\"{}\",\"digest\":\"{}\",\"again\":{}}}",
                 failure.seed,
-                failure.violation.check,
-                quoted(&failure.violation.object),
+                failure.violation.code(),
+                quoted(failure.violation.subject()),
                 quoted(&failure.violation.sentence),
                 failure.violation.time,
                 failure.digest,
@@ -224,11 +244,10 @@ impl Report<'_> {
         let _ = write!(json, ",\"failures\":[{}]", failures.collect::<Vec<_>>().join(","));
         let empty: Vec<String> = summary.empty.iter().map(u64::to_string).collect();
         let _ = write!(json, ",\"empty\":[{}]", empty.join(","));
-        let strikes =
-            TABLE.iter().zip(&summary.strikes).map(|(kind, count)| format!("\"{}\":{count}", kind.name));
+        let strikes = self.strikes().map(|(kind, count)| format!("\"{}\":{count}", kind.name));
         let _ = write!(json, ",\"faults\":{{{}}}", strikes.collect::<Vec<_>>().join(","));
         let _ = write!(json, ",\"settings\":{}", self.settings().json());
-        let _ = write!(json, ",\"pairs\":{}", pairs::json(summary));
+        let _ = write!(json, ",\"pairs\":{}", pairs::json(summary, &self.options.run));
         let _ = write!(json, ",\"failovers\":{}", failovers::json(&summary.failovers));
         let _ = write!(json, ",\"waivers\":{}", summary.waivers.with_unused().json());
         let points =
@@ -246,19 +265,24 @@ pub fn run_line(seed: u64, options: &Options) -> String {
 /// How runs are done, as options of the command.
 fn how(options: &Options) -> String {
     let mut line = String::new();
-    if let Some(flaw) = options.flaw {
-        let _ = write!(line, " --flaw {}", flaw.slug());
+    if let Some(workload) = &options.workload {
+        let _ = write!(line, " --workload {}", workload.name());
+    }
+    if let Some(bug) = options.bug() {
+        let _ = write!(line, " --flaw {bug}");
     }
     if options.size != Size::Any {
         let _ = write!(line, " --machines {}", options.size.word());
     }
     // Whichever is shorter.
     let is_out = |name: &str| options.without.iter().any(|other| other == name);
-    let left: Vec<&str> = TABLE.iter().map(|kind| kind.name).filter(|name| !is_out(name)).collect();
-    let (option, names) = match left.len() * 2 < TABLE.len() && !left.is_empty() && !is_out(SWARM) {
-        true => ("only", left),
-        false => ("without", options.without.iter().map(String::as_str).collect()),
-    };
+    let left: Vec<&str> =
+        options.fault_kinds().map(|(_, kind)| kind.name).filter(|name| !is_out(name)).collect();
+    let (option, names) =
+        match left.len() * 2 < options.fault_kinds().count() && !left.is_empty() && !is_out(SWARM) {
+            true => ("only", left),
+            false => ("without", options.without.iter().map(String::as_str).collect()),
+        };
     for name in names.into_iter().filter(|name| *name != AUDIT_POWER_LOSS) {
         let _ = write!(line, " --{option} {name}");
     }
@@ -269,23 +293,6 @@ fn how(options: &Options) -> String {
         let _ = write!(line, " --strike '{wanted}'");
     }
     line
-}
-
-pub(crate) fn quoted(text: &str) -> String {
-    let mut quoted = String::from("\"");
-    for character in text.chars() {
-        match character {
-            '"' => quoted.push_str("\\\""),
-            '\\' => quoted.push_str("\\\\"),
-            '\n' => quoted.push_str("\\n"),
-            control if control < ' ' => {
-                let _ = write!(quoted, "\\u{:04x}", control as u32);
-            }
-            other => quoted.push(other),
-        }
-    }
-    quoted.push('"');
-    quoted
 }
 
 #[cfg(test)]

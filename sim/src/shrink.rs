@@ -117,7 +117,7 @@ pub fn shrink(
 ) -> Option<Shrunk> {
     let options = Options { trace: None, near: None, ..options.clone() };
     let outcome = run(seed, &options);
-    let target = Target { failure: outcome.failure.clone()?, is_explained: options.flaw.is_some() };
+    let target = Target { failure: outcome.failure.clone()?, is_explained: options.bug().is_some() };
     let before = (outcome.events, outcome.simulated.as_ms());
     let (strikes_before, start_up_before) = (outcome.decisions.len(), outcome.start_up.1);
     let found = vec![Found { seed, options, outcome }];

@@ -11,8 +11,8 @@ use klamm_core::types::{LeaderEpoch, Offset};
 use crate::chronicle::Chronicle;
 use crate::clock::Time;
 use crate::film::Film;
+use crate::json::quoted;
 use crate::network::NodeId;
-use crate::report::quoted;
 
 /// How much a trace holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -113,6 +113,12 @@ impl Trace {
         core::mem::take(&mut self.lines).into_iter()
     }
 
+    /// Inserts lines by their times.
+    pub(crate) fn merge(&mut self, lines: impl Iterator<Item = Line>) {
+        self.lines.extend(lines);
+        self.lines.make_contiguous().sort_by_key(|line| line.time);
+    }
+
     /// Its lines, in the order in which things have happened.
     pub fn lines(&self) -> impl Iterator<Item = &Line> {
         self.lines.iter()
@@ -133,7 +139,11 @@ impl Trace {
 
     /// The legend and the column headings that belong above [`Self::render`].
     pub fn heading(&self) -> String {
-        let markers = "# ** fault or phase, -- scenario step, == outcome of a record, !! violation";
+        let mut markers =
+            "# ** fault or phase, -- scenario step, == outcome of a record, !! violation".to_owned();
+        if self.lines.iter().any(|line| line.text.starts_with(">> ")) {
+            markers.push_str(", >> process of the workload, ++ another cluster");
+        }
         if self.detail == Detail::All {
             let legend = "# <- input of a node, -> its effect, c7: connection 7, #3: correlation id 3";
             return format!("{legend}\n{markers}\n{:>14}  NODE EVENT\n", "TIME");

@@ -6,7 +6,7 @@
 use core::fmt::Write as _;
 use std::collections::BTreeMap;
 
-use klamm_core::flaw::{Asked, Flaw};
+use klamm_core::flaw::Asked;
 use serde_json::Value;
 
 use super::{CampaignOptions, Shard, Summary};
@@ -16,8 +16,8 @@ use crate::coverage::{Coverage, Point};
 use crate::failover::{Distribution, End, Failovers, Times};
 use crate::faults::{self, Decision, TABLE, Wanted};
 use crate::hash::Digest;
+use crate::json::quoted;
 use crate::ledger::{Excuse, RecordCounts, Tally};
-use crate::report::quoted;
 use crate::run::{Options, Outcome};
 use crate::settings::EffectiveSettings;
 use crate::swarm::Size;
@@ -216,28 +216,28 @@ pub fn heading(options: &CampaignOptions) -> String {
 
 fn heading_of(options: &CampaignOptions, commit: Option<&str>) -> String {
     let commit = commit.map_or(String::new(), |commit| format!(",\"commit\":{}", quoted(commit)));
-    let Options { flaw, size, without, wanted, .. } = &options.run;
+    let Options { workload, size, without, wanted, .. } = &options.run;
     // Only where there is something to say: headings of earlier versions have no such field.
     let strikes: Vec<String> = wanted.iter().map(|wanted| quoted(&wanted.to_string())).collect();
     let strikes =
         if strikes.is_empty() { String::new() } else { format!(",\"strikes\":[{}]", strikes.join(",")) };
+    let workload =
+        workload.as_ref().map_or(String::new(), |it| format!(",\"workload\":{}", quoted(it.name())));
     let without: Vec<String> = without.iter().map(|name| quoted(name)).collect();
     format!(
-        "{{\"campaign\":{{\"version\":\"{}\"{commit},\"first_seed\":{},\"seeds\":{},\"flaw\":{},\"machines\":\"{}\",\"without\":[{}]{strikes}}}}}\n",
+        "{{\"campaign\":{{\"version\":\"{}\"{commit},\"first_seed\":{},\"seeds\":{},\"flaw\":{},\"machines\":\"{}\",\"without\":[{}]{strikes}{workload}}}}}\n",
         env!("CARGO_PKG_VERSION"),
         options.first_seed,
         options.seeds,
-        flaw.map_or("null".to_owned(), |flaw| quoted(flaw.slug())),
+        options.run.bug().map_or("null".to_owned(), quoted),
         size.word(),
         without.join(",")
     )
 }
 
 fn read_heading(value: &Value) -> Option<CampaignOptions> {
-    let flaw = match &value["flaw"] {
-        Value::Null => None,
-        slug => Some(Flaw::from_slug(slug.as_str()?)?),
-    };
+    let mut selected = Options::default();
+    selected.select(value["workload"].as_str(), value["flaw"].as_str()).ok()?;
     let without = value["without"].as_array()?.iter().map(|name| name.as_str().map(str::to_owned));
     let wanted = value["strikes"].as_array().into_iter().flatten();
     let wanted = wanted.map(|text| Wanted::parse(text.as_str()?).ok());
@@ -248,11 +248,10 @@ fn read_heading(value: &Value) -> Option<CampaignOptions> {
         failures_max: usize::MAX,
         shard: Shard::default(),
         run: Options {
-            flaw,
             size: Size::parse(value["machines"].as_str()?)?,
             without: without.collect::<Option<_>>()?,
             wanted: wanted.collect::<Option<_>>()?,
-            ..Options::default()
+            ..selected
         },
     })
 }
@@ -332,6 +331,8 @@ impl Merged {
 
 #[cfg(test)]
 mod tests {
+    use klamm_core::flaw::Flaw;
+
     use super::*;
     use crate::campaign::campaign;
 

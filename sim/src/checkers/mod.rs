@@ -206,11 +206,31 @@ impl Violation {
     pub fn new(check: Check, time: Time, object: impl Into<String>, sentence: impl Into<String>) -> Self {
         Self { check, object: object.into(), sentence: sentence.into(), time }
     }
+
+    /// A workload's check is [`Check::Own`], with its code in brackets before the object.
+    fn of_workload(&self) -> Option<(&str, &str)> {
+        self.object.strip_prefix('[').filter(|_| self.check == Check::Own)?.split_once("] ")
+    }
+
+    /// Whether a check of a [workload](crate::workload) has failed.
+    pub fn is_of_workload(&self) -> bool {
+        self.of_workload().is_some()
+    }
+
+    /// The code of the check, also if it belongs to a workload.
+    pub fn code(&self) -> &str {
+        self.of_workload().map_or(self.check.code(), |(code, _)| code)
+    }
+
+    /// The object, without the code of a workload's check.
+    pub fn subject(&self) -> &str {
+        self.of_workload().map_or(&self.object, |(_, subject)| subject)
+    }
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}: {}: {}", self.check, self.time, self.object, self.sentence)
+        write!(f, "{} at {}: {}: {}", self.code(), self.time, self.subject(), self.sentence)
     }
 }
 

@@ -17,8 +17,8 @@ use klamm_core::types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 use crate::clock::Time;
 use crate::film::Touch;
+use crate::json::quoted;
 use crate::network::{Host, NodeId};
-use crate::report::quoted;
 
 pub use schema::{FORMAT, Kind, Type, VERSION, kinds, schema};
 

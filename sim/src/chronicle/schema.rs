@@ -3,7 +3,7 @@
 use core::fmt::Write as _;
 
 use super::observed;
-use crate::report::quoted;
+use crate::json::quoted;
 
 /// What the first line of a trace says that it is.
 pub const FORMAT: &str = "klamm-trace";

@@ -22,12 +22,11 @@ use klamm_wire::messages::{
 use super::cluster::{Cluster, ClusterConfig, News};
 use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
-use crate::clock::Time;
+use crate::clock::{Time, WORK};
 use crate::coverage::Point;
 use crate::ledger::Ledger;
 use crate::network::NodeId;
 use crate::random::Stream;
-use crate::world::WORK;
 
 /// What a node looks at: its windows reach back for so long at least.
 const WINDOW_MS: u64 = 10_000;

@@ -15,13 +15,12 @@ use klamm_wire::{ApiKey, ErrorCode, Secret, Str};
 use super::salted::with_salted;
 use super::{ClientEffect, ClientInput, SimClient};
 use crate::checkers::Check;
-use crate::clock::Time;
+use crate::clock::{DRIFT_MAX, Time};
 use crate::coverage::Point;
 use crate::describe::plain;
 use crate::ledger::Ledger;
 use crate::network::{Link, NodeId};
 use crate::random::Stream;
-use crate::swarm::DRIFT_MAX;
 
 /// How long a guest waits for a connection or an answer.
 const PATIENCE_MS: u64 = 3_000;

@@ -44,6 +44,7 @@ pub mod voters;
 pub mod warden;
 pub mod worker;
 
+use core::any::Any;
 use core::fmt;
 
 use klamm_wire::frame::RequestHeader;
@@ -104,7 +105,7 @@ pub struct Card {
 }
 
 /// A client of the workload.
-pub trait SimClient: fmt::Debug + Send {
+pub trait SimClient: Any + fmt::Debug + Send {
     /// The only way in. Performs nothing: effects are appended to `fx`.
     fn handle(&mut self, now: Time, input: ClientInput, ledger: &mut Ledger, fx: &mut Vec<ClientEffect>);
 
@@ -134,16 +135,6 @@ pub trait SimClient: fmt::Debug + Send {
 
     /// The machine, twice.
     fn clone_box(&self) -> Box<dyn SimClient>;
-
-    /// For a script, which tells its actors what to do.
-    fn as_actor(&mut self) -> Option<&mut crate::scenario::Actor> {
-        None
-    }
-
-    /// The same, for whoever only looks.
-    fn actor(&self) -> Option<&crate::scenario::Actor> {
-        None
-    }
 
     /// For the one who wants to know what an auditor found.
     fn as_auditor(&mut self) -> Option<&mut auditor::Auditor> {

@@ -10,8 +10,8 @@ use core::fmt::Write as _;
 
 use super::About;
 use crate::chronicle::{Chronicle, Entry, name_of};
+use crate::json::quoted;
 use crate::network::Host;
-use crate::report::quoted;
 
 const REPLICATION: &str = "Kip320";
 const QUORUM: &str = "kraft_kip_853";

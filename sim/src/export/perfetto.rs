@@ -13,8 +13,8 @@ use core::fmt::Write as _;
 use super::About;
 use crate::chronicle::{Chronicle, Entry, name_of};
 use crate::clock::Time;
+use crate::json::quoted;
 use crate::network::Host;
-use crate::report::quoted;
 
 /// The process of faults and of what a script does.
 const WORLD: usize = 1;

@@ -31,6 +31,7 @@ mod partition;
 mod pause;
 mod power_loss;
 mod power_loss_many;
+pub(crate) mod processes;
 mod replaced_disk;
 mod reset;
 mod restored_disk;
@@ -56,7 +57,6 @@ use crate::clock::Time;
 use crate::disk::DiskImage;
 use crate::network::{Host, Links, NodeId, Trouble};
 use crate::random::Stream;
-use crate::swarm::SWARM;
 use crate::world::{Event, World};
 
 pub(crate) use given_up::give_up;
@@ -67,6 +67,12 @@ pub(crate) use overtaken::restart;
 use rolling_restart::Rolling;
 pub(crate) use rolling_restart::roll;
 pub use wanted::{Wanted, When, duration, nanos};
+
+/// Named in the place of a fault that is left out, it leaves out the draw which faults a run has: all that fit are in every run.
+pub const SWARM: &str = "swarm";
+
+/// In [`Options::without`](crate::run::Options::without): the final audit does not cut the power, and reads everything only once.
+pub const AUDIT_POWER_LOSS: &str = "audit-power-loss";
 
 /// Which runs a fault belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,6 +111,13 @@ pub struct FaultKind {
     strike: fn(&mut World, &mut Stream) -> Option<Blow>,
     /// Takes back what lasts.
     ease: fn(&mut World),
+}
+
+impl FaultKind {
+    /// Whether it hits the processes of a [workload](crate::workload). Other runs never have it.
+    pub fn is_for_processes(&self) -> bool {
+        self.machines == processes::FOR_PROCESSES
+    }
 }
 
 impl core::fmt::Debug for FaultKind {
@@ -188,6 +201,14 @@ pub const TABLE: &[FaultKind] = &[
     stale_request::KIND,
     lost_request::KIND,
     damaged_voter::KIND,
+    processes::CRASH,
+    processes::DISK_LOSS,
+    processes::STOP,
+    processes::PAUSE,
+    processes::PARTITION,
+    processes::CLOCK_JUMP,
+    processes::HTTP,
+    processes::CALLS,
 ];
 
 /// The fault of that name.
@@ -197,7 +218,7 @@ pub fn find(name: &str) -> Option<usize> {
 
 /// Whether a run can be done without this: a fault, or the draw which of them there are.
 pub fn can_be_left_out(name: &str) -> bool {
-    name == SWARM || name == crate::run::AUDIT_POWER_LOSS || find(name).is_some()
+    name == SWARM || name == AUDIT_POWER_LOSS || find(name).is_some()
 }
 
 /// A strike that has happened.
@@ -248,6 +269,7 @@ pub struct Faults {
     pub(crate) left_out: BTreeSet<(usize, u32)>,
     /// The faults that the seed draws are skipped until the cluster has started.
     pub(crate) spares_start_up: bool,
+    pub(crate) processes: processes::Processes,
     pub(crate) rolling: Option<Rolling>,
     /// What becomes of the next requests between nodes.
     delays: SortedMap<Purpose, late_message::Delay>,

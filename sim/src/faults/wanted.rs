@@ -168,6 +168,9 @@ impl Wanted {
     /// In words, which world it takes.
     pub fn fits(&self, machines: usize, mix: Mix) -> Result<(), String> {
         let FaultKind { name, machines: least, mix: own, .. } = self.kind();
+        if self.kind().is_for_processes() {
+            return Err(format!("{name} applies only to the processes of a --workload"));
+        }
         if machines < *least {
             return Err(format!("{name} takes {least} machines, and there are {machines}"));
         }

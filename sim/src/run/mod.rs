@@ -11,7 +11,7 @@ use crate::checkers::Violation;
 use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 use crate::failover::Failovers;
-use crate::faults::{Decision, TABLE, Wanted};
+use crate::faults::{Decision, FaultKind, TABLE, Wanted};
 use crate::hash::Digest;
 use crate::ledger::{Fate, RecordCounts, Tally};
 use crate::near::{Goal, Near};
@@ -20,6 +20,7 @@ use crate::settings::EffectiveSettings;
 use crate::swarm::{Cuts, Plan, SWARM, Size};
 use crate::trace::{Detail, Trace};
 use crate::waivers::WaiverCounts;
+use crate::workload::{self, Selection};
 use crate::world::World;
 
 /// How a run is done.
@@ -45,10 +46,11 @@ pub struct Options {
     pub events_max: Option<u64>,
     /// Gives up after the first event behind this time.
     pub until: Option<Time>,
+    /// A workload of another crate, in the place of the clients that the seed draws.
+    pub workload: Option<Selection>,
 }
 
-/// In [`Options::without`]: the final audit does not cut the power, and reads everything only once.
-pub const AUDIT_POWER_LOSS: &str = "audit-power-loss";
+pub use crate::faults::AUDIT_POWER_LOSS;
 
 /// The trace line with which the power loss of the final audit begins.
 pub const AUDIT_LINE: &str = "** final audit: all nodes lose power, restart, and are read again";
@@ -60,23 +62,76 @@ const WANTED_MS: u64 = 1_000;
 const TRACE_LINES: usize = 300_000;
 
 impl Options {
-    /// What a seed stands for.
+    /// What a seed stands for. With a workload, that is its first cluster.
     pub fn plan(&self, seed: u64) -> Plan {
-        let mut cuts = self.cuts.clone();
+        if let Some(selection) = &self.workload {
+            return workload::play::plans(seed, self, selection).swap_remove(0).1;
+        }
+        let mut plan = Plan::draw_without(seed, self.flaw, self.size, &self.cuts_with_wanted());
+        self.choose_faults(&mut plan, false);
+        plan
+    }
+
+    /// The plan in words, with every cluster.
+    pub fn describe(&self, seed: u64) -> String {
+        match &self.workload {
+            Some(selection) => workload::play::describe(seed, self, selection),
+            None => self.plan(seed).to_string(),
+        }
+    }
+
+    /// The name of the injected bug, be it the broker's or the workload's.
+    pub fn bug(&self) -> Option<&'static str> {
+        self.flaw.map(Flaw::slug).or_else(|| self.workload.as_ref()?.bug())
+    }
+
+    /// The faults that such runs can have, with their indexes in the [`TABLE`].
+    pub fn fault_kinds(&self) -> impl Iterator<Item = (usize, &'static FaultKind)> + use<> {
+        let has_processes = self.workload.is_some();
+        TABLE.iter().enumerate().filter(move |(_, kind)| has_processes || !kind.is_for_processes())
+    }
+
+    /// Sets the workload and the injected bug by their names, as commands and files have them.
+    ///
+    /// # Errors
+    /// A name is unknown. The text lists the known ones.
+    pub fn select(&mut self, workload: Option<&str>, bug: Option<&str>) -> Result<(), String> {
+        self.flaw = bug.and_then(Flaw::from_slug);
+        let own = bug.filter(|_| self.flaw.is_none());
+        self.workload = match (workload, own) {
+            (Some(name), _) => Some(Selection::find(name, own)?),
+            (None, Some(bug)) => return Err(format!("unknown bug {bug:?}")),
+            (None, None) => None,
+        };
+        Ok(())
+    }
+
+    pub(crate) fn without_bug(&self) -> Self {
+        Self { flaw: None, workload: self.workload.as_ref().map(Selection::without_bug), ..self.clone() }
+    }
+
+    pub(crate) fn cuts_with_wanted(&self) -> Cuts {
         // What is wanted happens while there are faults. Where it comes on top, the seed says how long that is.
         let last = self.wanted.iter().filter(|wanted| !wanted.is_more).map(Wanted::last).max();
-        cuts.lasts_ms = last.map(|last| last.after_ms(WANTED_MS).as_ms());
-        let mut plan = Plan::draw_without(seed, self.flaw, self.size, &cuts);
-        if self.without.iter().any(|name| name == SWARM) {
+        Cuts { lasts_ms: last.map(|last| last.after_ms(WANTED_MS).as_ms()), ..self.cuts.clone() }
+    }
+
+    /// Applies `without` and `wanted` to the faults that the seed has drawn.
+    pub(crate) fn choose_faults(&self, plan: &mut Plan, has_processes: bool) {
+        let has_all = self.without.iter().any(|name| name == SWARM);
+        if has_all {
             plan.mix_evenly();
+        }
+        if has_processes {
+            plan.add_process_faults(has_all);
         }
         let is_left_out = |index: usize| self.without.iter().any(|name| *name == TABLE[index].name);
         let is_replaced = |index: usize| self.wanted.iter().any(|it| it.fault == index && !it.is_more);
         plan.faults.retain(|(index, _)| !is_left_out(*index) && !is_replaced(*index));
         let (machines, mix) = (plan.machines.len(), plan.mix);
-        let wanted = self.wanted.iter().filter(|it| !is_left_out(it.fault) && it.fits(machines, mix).is_ok());
-        plan.wanted = wanted.cloned().collect();
-        plan
+        let fits =
+            |it: &Wanted| has_processes && it.kind().is_for_processes() || it.fits(machines, mix).is_ok();
+        plan.wanted = self.wanted.iter().filter(|it| !is_left_out(it.fault) && fits(it)).cloned().collect();
     }
 }
 
@@ -174,23 +229,33 @@ fn play_on(
     let plan = options.plan(seed);
     take_asked();
     EffectiveSettings::take();
-    let mut world = World::new(plan.luck, plan.network);
-    world.events_max = options.events_max.unwrap_or(u64::MAX);
-    world.until = options.until.unwrap_or(Time(u64::MAX));
-    world.near = options.near.map(Near::new);
-    world.goes_on = options.goes_on;
-    world.faults.spares_start_up = options.cuts.start_up_faults;
-    world.has_audit_power_loss = !options.without.iter().any(|name| name == AUDIT_POWER_LOSS);
-    world.additions.clone_from(additions);
-    world.patience_ms = options.cuts.patience_ms.unwrap_or(world.patience_ms);
-    if let Some(detail) = options.trace {
-        world.keep_trace(Trace::new(detail, TRACE_LINES));
+    if let Some(selection) = &options.workload {
+        assert!(tape.is_none(), "a session cannot show a workload");
+        return workload::play::play(seed, options, selection, |world| world.additions.clone_from(additions));
     }
+    let mut world = world_for(&plan, options);
+    world.additions.clone_from(additions);
     if let Some(tape) = tape {
         world.keep_tape(tape);
     }
     let failure = phases::play(&mut world, &plan).err();
     (world, failure)
+}
+
+/// An empty world that is set up as the options say.
+pub(crate) fn world_for(plan: &Plan, options: &Options) -> World {
+    let mut world = World::new(plan.luck, plan.network);
+    world.events_max = options.events_max.unwrap_or(u64::MAX);
+    world.until = options.until.unwrap_or(Time(u64::MAX));
+    world.near = options.near.map(Near::new);
+    world.goes_on = options.goes_on;
+    world.faults.spares_start_up = plan.cuts.start_up_faults;
+    world.has_audit_power_loss = !options.without.iter().any(|name| name == AUDIT_POWER_LOSS);
+    world.patience_ms = options.cuts.patience_ms.unwrap_or(world.patience_ms);
+    if let Some(detail) = options.trace {
+        world.keep_trace(Trace::new(detail, TRACE_LINES));
+    }
+    world
 }
 
 /// How many events of a run happen up to a time.

@@ -24,7 +24,7 @@ const DECISION_MS: u64 = 50;
 /// The same of a pipeline: a transaction of few records takes several such writes, one behind the other.
 const PROCESSING_MS: u64 = 250;
 /// No run of one machine has more events than this: more would be a node that never comes to rest.
-const EVENTS_MAX: u64 = 3_000_000;
+pub(crate) const EVENTS_MAX: u64 = 3_000_000;
 
 pub(crate) fn has_too_many_events(world: &World) -> bool {
     world.events() > world.events_max.min(EVENTS_MAX * world.machines.len() as u64)
@@ -57,12 +57,17 @@ fn set_up(world: &mut World, plan: &Plan) {
     }
 }
 
-/// Everything, from the first start to the last audit.
-pub(super) fn play(world: &mut World, plan: &Plan) -> Result<(), Violation> {
+/// Adds machines, clients and faults.
+pub(crate) fn begin(world: &mut World, plan: &Plan) {
     set_up(world, plan);
     world.unleash(plan.luck, &plan.faults, plan.chaos_ends());
     world.unleash_wanted(plan.luck, &plan.wanted, plan.chaos_ends());
     world.begin_additions(plan.luck);
+}
+
+/// Everything, from the first start to the last audit.
+pub(super) fn play(world: &mut World, plan: &Plan) -> Result<(), Violation> {
+    begin(world, plan);
     go(world, plan.chaos_ends())?;
     if damage::may_prevent_progress(world) {
         return damage::finish(world, plan);

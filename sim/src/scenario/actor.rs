@@ -597,12 +597,16 @@ impl SimClient for Actor {
     fn clone_box(&self) -> Box<dyn SimClient> {
         Box::new(self.clone())
     }
+}
 
-    fn as_actor(&mut self) -> Option<&mut Actor> {
-        Some(self)
+impl dyn SimClient {
+    /// The client as an actor of a scenario, if it is one.
+    pub fn as_actor(&mut self) -> Option<&mut Actor> {
+        (self as &mut dyn core::any::Any).downcast_mut()
     }
 
-    fn actor(&self) -> Option<&Actor> {
-        Some(self)
+    /// The same, read-only.
+    pub fn actor(&self) -> Option<&Actor> {
+        (self as &dyn core::any::Any).downcast_ref()
     }
 }

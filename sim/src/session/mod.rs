@@ -30,7 +30,7 @@ pub(crate) use seal::{seal, unseal};
 pub(crate) use sight::look_of;
 pub use state::{BatchState, Doing, MachineState, MessageState, PartitionState, ReplicaState, State};
 pub use strike::{Deed, Hold, Next, Strike};
-pub(crate) use tape::{Recorder, Tape};
+pub(crate) use tape::Tape;
 pub use tape::{Remark, Sight, When};
 
 use crate::checkers::Violation;

@@ -111,16 +111,6 @@ pub(crate) struct Tape {
     messages: u64,
 }
 
-/// Where a world keeps its tape. A copy of the world has none.
-#[derive(Debug, Default)]
-pub(crate) struct Recorder(Option<Box<Tape>>);
-
-impl Clone for Recorder {
-    fn clone(&self) -> Self {
-        Self(None)
-    }
-}
-
 impl Tape {
     /// An empty tape, and what is to be done by hand after which event, in its order.
     pub(crate) fn new(strikes: &[(u64, Strike)]) -> Self {
@@ -332,12 +322,12 @@ impl World {
     /// Writes down from now on what is needed to come back.
     pub(crate) fn keep_tape(&mut self, tape: Tape) {
         self.keep_trace(Trace::new(Detail::States, REMARKS_MAX));
-        self.tape = Recorder(Some(Box::new(tape)));
+        self.tape.put(Box::new(tape));
     }
 
     /// The tape, with a copy of what the world is in the end.
     pub(crate) fn take_tape(&mut self) -> Option<Tape> {
-        let mut tape = self.tape.0.take()?;
+        let mut tape = self.tape.take::<Tape>()?;
         tape.look_at(self);
         let end = Sight { event: self.events(), time: self.now() };
         if tape.sights.last() != Some(&end) {
@@ -350,23 +340,23 @@ impl World {
 
     /// Whoever plays this world has done something to it, or is about to, that is no event.
     pub(crate) fn touch(&mut self) {
-        let Some(mut tape) = self.tape.0.take() else { return };
+        let Some(mut tape) = self.tape.take::<Tape>() else { return };
         tape.is_touched = true;
         tape.look_between(self);
-        self.tape.0 = Some(tape);
+        self.tape.put(tape);
     }
 
     /// The cluster is ready, and the script is about to begin.
     pub(crate) fn tape_start(&mut self) {
-        let Some(mut tape) = self.tape.0.take() else { return };
+        let Some(mut tape) = self.tape.take::<Tape>() else { return };
         tape.look_between(self);
         tape.with_story(|story, tape| story.start(self, tape));
-        self.tape.0 = Some(tape);
+        self.tape.put(tape);
     }
 
     /// The next event is about to happen.
     pub(crate) fn record(&mut self) {
-        let Some(mut tape) = self.tape.0.take() else { return };
+        let Some(mut tape) = self.tape.take::<Tape>() else { return };
         while tape.strikes.front().is_some_and(|(when, _)| tape.is_due(when, self)) {
             let (_, strike) = tape.strikes.pop_front().expect("just looked at");
             tape.look_between(self);
@@ -382,13 +372,13 @@ impl World {
         if tape.is_touched || self.events() >= tape.next {
             tape.keep(self);
         }
-        self.tape.0 = Some(tape);
+        self.tape.put(tape);
     }
 
     /// The script has come to a moment that has a name.
     pub(crate) fn tape_moment(&mut self, name: &str) {
         let (event, now) = (self.events(), self.now());
-        if let Some(tape) = &mut self.tape.0 {
+        if let Some(tape) = self.tape.get_mut::<Tape>() {
             tape.moment_times.push(now);
             tape.moments.push((name.to_owned(), event));
         }
@@ -396,7 +386,7 @@ impl World {
 
     /// The script has named a goal.
     pub(crate) fn tape_goal(&mut self) {
-        if let Some(tape) = &mut self.tape.0 {
+        if let Some(tape) = self.tape.get_mut::<Tape>() {
             tape.goals.push(None);
         }
     }
@@ -404,14 +394,14 @@ impl World {
     /// A goal is reached.
     pub(crate) fn tape_reached(&mut self, goal: usize) {
         let event = self.events();
-        if let Some(reached) = self.tape.0.as_mut().and_then(|tape| tape.goals.get_mut(goal)) {
+        if let Some(reached) = self.tape.get_mut::<Tape>().and_then(|tape| tape.goals.get_mut(goal)) {
             *reached = Some(event);
         }
     }
 
     /// The script calls these records so.
     pub(crate) fn label_records<'a>(&mut self, labels: impl Iterator<Item = (&'a String, &'a RecordId)>) {
-        if let Some(tape) = &mut self.tape.0 {
+        if let Some(tape) = self.tape.get_mut::<Tape>() {
             for (label, id) in labels {
                 tape.labels.insert(*id, label.clone());
                 tape.named.push(*id);
@@ -421,21 +411,23 @@ impl World {
 
     /// A packet is sent, or arrives.
     pub(crate) fn tape_packet(&mut self, index: usize, direction: Direction, packet: &Packet) {
-        if self.tape.0.is_none() {
+        if self.tape.is_empty() {
             return;
         }
-        if let (Some(tape), Packet::Request(_) | Packet::RequestFrame(_)) = (&mut self.tape.0, packet) {
+        if let (Some(tape), Packet::Request(_) | Packet::RequestFrame(_)) =
+            (self.tape.get_mut::<Tape>(), packet)
+        {
             super::state::payloads(packet).into_iter().for_each(|records| tape.note_content(&[records]));
         }
         let is_quiet = sight::is_quiet(packet, self.network.has_client(index), direction);
-        if let Some(tape) = self.tape.0.as_mut().filter(|_| !is_quiet) {
+        if let Some(tape) = self.tape.get_mut::<Tape>().filter(|_| !is_quiet) {
             tape.messages += 1;
         }
     }
 
     /// Batches are about to be written: what is in them is noted by their CRC.
     pub(crate) fn tape_batches(&mut self, op: &DiskOp) {
-        let Some(tape) = &mut self.tape.0 else { return };
+        let Some(tape) = self.tape.get_mut::<Tape>() else { return };
         let Owner::Log(_, LogOp::Append { .. }) = &op.owner else { return };
         for step in &op.steps {
             if let DiskStep::Write { data, .. } = step {

@@ -80,6 +80,9 @@ impl Act {
                     _ => unreachable!("just looked at"),
                 };
                 let (seed, options, _) = crate::shrink::parse(&token)?;
+                if options.workload.is_some() {
+                    return Err("the lab cannot show a run with a workload: use klamm sim replay".to_owned());
+                }
                 return Ok(Self::Run(seed, Box::new(options)));
             }
         };

@@ -10,7 +10,7 @@ const WORDS: usize = 6;
 /// Whether two failures are of the same check, about an object of the same kind: a partition of the workload, of the metadata log or
 /// of a coordinator, a record, a group, a node. Which one it is depends on how many there are.
 pub(super) fn is_alike(one: &Violation, other: &Violation) -> bool {
-    one.check == other.check && kind(&one.object) == kind(&other.object)
+    one.code() == other.code() && kind(one.subject()) == kind(other.subject())
 }
 
 /// Whether two failures say the same about it.

@@ -63,7 +63,7 @@ impl Target {
         let holds = |options: &Options| run(seed, options).failure.is_none();
         let mut patient = options.clone();
         patient.cuts.patience_ms = None;
-        (options.flaw.is_none() || holds(&Options { flaw: None, ..options.clone() }))
+        (options.bug().is_none() || holds(&options.without_bug()))
             && (patient == *options || self.is_met_by(&run(seed, &patient)))
     }
 }

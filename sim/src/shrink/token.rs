@@ -1,11 +1,9 @@
 //! A run as one word: the seed, how it is done, what is left out of it, and the digest it ends with.
 //!
-//! `klamm1:seed=7:flaw=SLUG:machines=many:without=crash+pause:wanted=reset_every_1s:clients=2+3:strikes=5.0+5.2:chaos=800:patience=4000:records=4:`
+//! `klamm1:seed=7:workload=NAME:flaw=SLUG:machines=many:without=crash+pause:wanted=reset_every_1s:clients=2+3:strikes=5.0+5.2:chaos=800:patience=4000:records=4:`
 //! `nodes=2:topics=1+3:partitions=1:calm=retries+snapshots:luck=17:digest=...`
 
 use core::fmt::Write as _;
-
-use klamm_core::flaw::Flaw;
 
 use super::Shrunk;
 use crate::faults::{self, Wanted};
@@ -23,10 +21,13 @@ pub fn token(shrunk: &Shrunk) -> String {
 
 /// The word for a run that was done so, and for what came of it.
 pub fn token_of(options: &Options, outcome: &Outcome) -> String {
-    let Options { flaw, size, without, wanted, cuts, .. } = options;
+    let Options { workload, size, without, wanted, cuts, .. } = options;
     let mut token = format!("{PREFIX}:seed={}", outcome.seed);
-    if let Some(flaw) = flaw {
-        let _ = write!(token, ":flaw={}", flaw.slug());
+    if let Some(workload) = workload {
+        let _ = write!(token, ":workload={}", workload.name());
+    }
+    if let Some(bug) = options.bug() {
+        let _ = write!(token, ":flaw={bug}");
     }
     if *size != Size::Any {
         let _ = write!(token, ":machines={}", size.word());
@@ -63,13 +64,15 @@ pub fn parse(token: &str) -> Result<(u64, Options, Digest), String> {
         return Err(format!("a token begins with {PREFIX}:"));
     }
     let (mut seed, mut digest, mut options) = (None, None, Options::default());
+    let (mut workload, mut bug) = (None, None);
     for part in parts {
         let wrong = || format!("{part:?} cannot be read");
         let (key, value) = part.split_once('=').ok_or_else(wrong)?;
         let words = || value.split('+');
         match key {
             "seed" => seed = Some(value.parse().map_err(|_| wrong())?),
-            "flaw" => options.flaw = Some(Flaw::from_slug(value).ok_or_else(wrong)?),
+            "workload" => workload = Some(value),
+            "flaw" => bug = Some(value),
             "machines" => options.size = Size::parse(value).ok_or_else(wrong)?,
             "without" => {
                 for name in words() {
@@ -115,6 +118,7 @@ pub fn parse(token: &str) -> Result<(u64, Options, Digest), String> {
             _ => return Err(wrong()),
         }
     }
+    options.select(workload, bug)?;
     let missing = |what: &str| format!("the token has no {what}");
     Ok((seed.ok_or_else(|| missing("seed"))?, options, digest.ok_or_else(|| missing("digest"))?))
 }

@@ -3,7 +3,7 @@
 //! A run with everything in it is broken most of the time, and spends its events on clients that have nothing to do with each
 //! other. So most runs have a focus: few kinds of clients, the faults that matter to them, and bounds that they meet often.
 
-use klamm_core::config::{Config, Roles};
+use klamm_core::config::{Config, FlushPolicy, Roles};
 
 use super::topics::{self, TopicPlan};
 use super::workload::Workload;
@@ -175,6 +175,24 @@ const LITTLE: Focus = Focus {
     limits: Limits { topics: 1, partitions: 2, producers: 1, readers: 1 },
     clients: &[],
     ..EVERYTHING
+};
+
+/// A cluster that hosts a workload. No seed draws it.
+pub(super) const HOSTING: Focus = Focus {
+    name: "a hosted workload",
+    weights: (0, 0),
+    clients: &[(ClientKind::Juggler, 400_000)],
+    config: |random, config| {
+        notice_soon(random, config);
+        (config.flush_policy, config.topic.flush_policy) = (FlushPolicy::Synced, FlushPolicy::Synced);
+    },
+    workload: |_, workload| {
+        workload.is_hosting = true;
+        // The workload may create one of its topics first.
+        (workload.admin.plays, workload.admin.is_passed_on) = (false, true);
+        workload.limit_producers(40);
+    },
+    ..LITTLE
 };
 
 const DAMAGED_REPLICA: Focus = Focus {

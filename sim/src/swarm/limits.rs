@@ -52,9 +52,9 @@ fn always(_: &Workload, _: &[MachinePlan]) -> bool {
     true
 }
 
-/// Restricted users expect every permitted request to succeed.
+/// Restricted users, and the processes of a workload, expect every permitted request to succeed.
 fn has_no_tenants(workload: &Workload, _: &[MachinePlan]) -> bool {
-    workload.access.is_none()
+    workload.access.is_none() && !workload.is_hosting
 }
 
 pub(super) fn has_no_members(workload: &Workload, machines: &[MachinePlan]) -> bool {
@@ -196,7 +196,7 @@ impl Plan {
     /// The topics that the run creates, and never deletes.
     fn planned_topics(&self) -> impl Iterator<Item = &NewTopic> {
         let tester = self.workload.limits.tester.iter().map(|(_, tester)| &tester.topic);
-        self.workload.topics.iter().map(|topic| &topic.new).chain(tester)
+        self.workload.topics.iter().map(|topic| &topic.new).chain(tester).chain(&self.hosted_topics)
     }
 
     /// The checker of lifetimes and limits for this run.

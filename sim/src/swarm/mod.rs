@@ -10,6 +10,7 @@ mod config;
 mod copies;
 mod focus;
 mod groups;
+mod hosting;
 mod journal;
 mod lifetimes;
 mod limits;
@@ -31,13 +32,15 @@ use klamm_core::flaw::Flaw;
 use klamm_core::format::{InitialVoter, InitialVoters};
 use klamm_wire::Uuid;
 
-use crate::clock::{Clock, Time};
+use crate::clients::admin::NewTopic;
+use crate::clock::{Clock, DRIFT_MAX, Time};
 use crate::disk::Latency;
 use crate::faults::{FaultKind, Mix, TABLE, Wanted};
 use crate::network::{NetworkConfig, NodeId};
 use crate::random::Stream;
 use crate::world::address::address;
 
+pub use crate::faults::SWARM;
 pub use calm::CALM;
 pub(crate) use calm::find as calm;
 use focus::{ClientKind, Focus};
@@ -64,9 +67,6 @@ const TRANSACTIONS: usize = 3;
 const PROCESSED: usize = 4;
 /// So many topics there may be.
 pub(crate) const TOPICS: usize = 5;
-
-/// Named in the place of a fault that is left out, it leaves out the draw which faults a run has: all that fit are in every run.
-pub const SWARM: &str = "swarm";
 
 /// How large the worlds of a campaign are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -166,6 +166,8 @@ pub struct Plan {
     pub victim: Option<NodeId>,
     focus: &'static Focus,
     workload: Workload,
+    /// The topics of the workload that the cluster hosts.
+    hosted_topics: Vec<NewTopic>,
     /// What is left out of it.
     pub cuts: Cuts,
 }
@@ -213,6 +215,17 @@ impl Plan {
             small.chaos_ms = small.chaos_ms.map(|most| most.max(cuts.lasts_ms.unwrap_or(0)));
             return Self::draw_without(seed, flaw, Size::Any, &cuts.and(&small));
         }
+        Self::draw_focused(seed, flaw, size, cuts, None)
+    }
+
+    /// The same with this focus, or with the one that the seed draws.
+    fn draw_focused(
+        seed: u64,
+        flaw: Option<Flaw>,
+        size: Size,
+        cuts: &Cuts,
+        focus: Option<&'static Focus>,
+    ) -> Self {
         let random = &mut Stream::new(seed, "plan");
         let common = config::draw(&mut Stream::new(seed, "config"));
         let common =
@@ -226,10 +239,10 @@ impl Plan {
             Size::One => false,
             Size::Many | Size::Damaged => true,
         };
-        let focus = match size {
+        let focus = focus.unwrap_or_else(|| match size {
             Size::Damaged => &focus::DAMAGE,
             _ => Focus::draw(&mut Stream::new(seed, "focus"), many),
-        };
+        });
         let mix = focus.draw_mix(random);
         let scrub_chance = if matches!(mix, Mix::Damage | Mix::OneCopy) { 600_000 } else { 100_000 };
         config::draw_scrub(&mut Stream::new(seed, "scrub config"), &mut common, scrub_chance);
@@ -284,7 +297,8 @@ impl Plan {
         rare::throttle_hard(&mut Stream::new(seed, "hard throttle"), &mut workload);
         let tester = &mut Stream::new(seed, "tester in the plan");
         let has_tester = focus.has(tester, ClientKind::Tester) || tester.chance(limits::TESTER_CHANCE);
-        limits::draw(seed, &mut machines, &mut workload, has_tester && mix != Mix::OneCopy);
+        let has_tester = has_tester && mix != Mix::OneCopy && !workload.is_hosting;
+        limits::draw(seed, &mut machines, &mut workload, has_tester);
         machines.iter_mut().for_each(|machine| calm(&mut machine.config));
         workload.limit(cuts.records.unwrap_or(u32::MAX));
         let mut faults = draw_faults(&mut Stream::new(seed, "fault mix"), (mix, focus), machines.len());
@@ -308,6 +322,7 @@ impl Plan {
                 .then(|| copies::draw_victim(&mut Stream::new(seed, "victim"), &machines)),
             focus,
             workload,
+            hosted_topics: Vec::new(),
             machines,
             cuts: cuts.clone(),
         }
@@ -370,9 +385,6 @@ fn prepare(seed: u64, machines: &mut [MachinePlan], voters: &[NodeId]) {
         machine.format = Some(Format { directory: directories[node], voters });
     }
 }
-
-/// Clocks gain or lose so many nanoseconds a second at most.
-pub(crate) const DRIFT_MAX: u64 = 200_000;
 
 fn draw_machines(seed: u64, configs: Vec<Config>) -> Vec<MachinePlan> {
     let random = &mut Stream::new(seed, "machines");

@@ -80,6 +80,15 @@ impl Plan {
                 settings.collect::<String>()
             )?;
         }
+        for topic in &self.hosted_topics {
+            let settings: String =
+                topic.configs.iter().map(|(name, value)| format!(" {name}={value}")).collect();
+            let (name, partitions, factor) = (&topic.name, topic.partitions, topic.replication_factor);
+            writeln!(
+                f,
+                "  topic {name} of the workload: {partitions} partitions, factor {factor},{settings}"
+            )?;
+        }
         for (_, config) in &workload.producers {
             writeln!(
                 f,

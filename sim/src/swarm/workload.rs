@@ -67,6 +67,8 @@ pub(super) struct Workload {
     /// Those who have to log in.
     pub(super) guests: Option<Guests>,
     pub(super) access: Option<Access>,
+    /// The cluster also serves clients that the plan does not know.
+    pub(super) is_hosting: bool,
 }
 
 impl Workload {
@@ -200,6 +202,7 @@ impl Workload {
             limits: SmallLimits::default(),
             guests: None,
             access: None,
+            is_hosting: false,
         }
     }
 

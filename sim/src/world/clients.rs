@@ -65,30 +65,34 @@ impl World {
         self.clients[client].client.handle(now, input, &mut self.ledger, &mut effects);
         self.note_told(client);
         for effect in effects.drain(..) {
-            match effect {
-                ClientEffect::Connect(link, node) => {
-                    let caller = Caller::Client(client, link);
-                    let (_, sending) = self.network.connect(now, caller, node, ListenerKind::Broker);
-                    self.on_sending(Direction::Up, sending);
-                }
-                ClientEffect::ConnectGuest(link, node) => {
-                    let caller = Caller::Client(client, link);
-                    let (index, sending) = self.network.connect(now, caller, node, ListenerKind::Broker);
-                    self.network.connection(index).is_guest = true;
-                    self.on_sending(Direction::Up, sending);
-                }
-                ClientEffect::Send(link, header, request) => {
-                    self.send_request(client, link, header, *request)
-                }
-                ClientEffect::Close(link) => {
-                    if let Some(index) = self.network.of_client(client, link) {
-                        self.close_from_caller(index);
-                    }
-                }
-            }
+            self.perform_for(client, effect);
         }
         self.client_effects = effects;
         self.rearm_client(client);
+    }
+
+    /// Performs an effect of a client.
+    pub(crate) fn perform_for(&mut self, client: ClientId, effect: ClientEffect) {
+        let now = self.now();
+        match effect {
+            ClientEffect::Connect(link, node) => {
+                let caller = Caller::Client(client, link);
+                let (_, sending) = self.network.connect(now, caller, node, ListenerKind::Broker);
+                self.on_sending(Direction::Up, sending);
+            }
+            ClientEffect::ConnectGuest(link, node) => {
+                let caller = Caller::Client(client, link);
+                let (index, sending) = self.network.connect(now, caller, node, ListenerKind::Broker);
+                self.network.connection(index).is_guest = true;
+                self.on_sending(Direction::Up, sending);
+            }
+            ClientEffect::Send(link, header, request) => self.send_request(client, link, header, *request),
+            ClientEffect::Close(link) => {
+                if let Some(index) = self.network.of_client(client, link) {
+                    self.close_from_caller(index);
+                }
+            }
+        }
     }
 
     fn send_request(&mut self, client: ClientId, link: u32, header: RequestHeader, body: messages::Request) {

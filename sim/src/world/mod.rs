@@ -9,11 +9,13 @@ mod by_hand;
 mod clients;
 mod connections;
 mod damage;
+mod hosting;
 mod logins;
 mod machine;
 mod nodes;
 mod observe;
 mod peers;
+mod recorder;
 mod scripted;
 #[cfg(test)]
 mod tests;
@@ -29,7 +31,6 @@ use klamm_wire::Uuid;
 
 pub use machine::Machine;
 pub(crate) use machine::Process;
-pub(crate) use nodes::WORK;
 pub(crate) use scripted::{Heard, PacketRule, ReplicaView};
 
 use crate::additions::Additions;
@@ -46,7 +47,6 @@ use crate::network::{Arrival, ClientId, Direction, Network, NetworkConfig, NodeI
 use crate::queue::Queue;
 use crate::random::Stream;
 use crate::replicas::{Replicas, VoterKey};
-use crate::session::Recorder;
 use crate::trace::Trace;
 
 /// Everything that can happen.
@@ -147,7 +147,7 @@ pub struct World {
     /// Connections that somebody who looks on holds back, each in one direction.
     held_by_hand: Vec<(usize, Direction)>,
     /// Somebody wants to come back to what happens now.
-    pub(crate) tape: Recorder,
+    pub(crate) tape: recorder::Recorder,
     logins: logins::Logins,
     /// The longest batch of records a client may send, decompressed.
     max_decompressed: usize,
@@ -187,7 +187,7 @@ impl World {
             goes_on: false,
             scripted: None,
             held_by_hand: Vec::new(),
-            tape: Recorder::default(),
+            tape: recorder::Recorder::default(),
             logins: logins::Logins::new(seed),
             max_decompressed: 16 << 20,
             effects: Effects::new(),

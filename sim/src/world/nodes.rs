@@ -1,7 +1,5 @@
 //! Machines and their processes: starting, stopping, feeding inputs, performing effects.
 
-use core::time::Duration;
-
 use klamm_core::disk::{DirIndex, LogOp, Owner};
 use klamm_core::edge::{CloseReason, Effect, Input};
 use klamm_core::event::Reason;
@@ -16,7 +14,7 @@ use super::machine::Process;
 use super::observe::proposed_by;
 use super::{Event, World};
 use crate::checkers::{Check, Violation, share_state};
-use crate::clock::Time;
+use crate::clock::{Time, WORK};
 use crate::coverage::Point;
 use crate::disk::StepToken;
 use crate::failover::End;
@@ -28,8 +26,6 @@ use crate::waivers::{DAMAGED_DISK, Scope, Subject};
 
 /// A node that is woken more often within a millisecond, and does nothing, does not let time go on.
 const IDLE_WAKES_MAX: u32 = 1_000;
-/// How long every request keeps a node busy, as nodes that want to know are told.
-pub(crate) const WORK: Duration = Duration::from_millis(2);
 
 impl World {
     /// Starts a machine's process, if it has none and may have one.

@@ -1,0 +1,134 @@
+//! The connections of a task's Kafka clients.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+
+use klamm_client::{ClientEffect, ClientInput, NodeRef};
+use klamm_service::{ClientId, Input};
+use klamm_sim::clients::ClientInput as LinkInput;
+use klamm_sim::network::{Link, Standing};
+use klamm_sim::workload::Stage;
+use klamm_wire::frame::RequestHeader;
+
+use crate::checker::Observation;
+use crate::state::{Connection, Delivery, Host, TaskRef};
+
+impl Host {
+    pub(crate) fn open_client(&mut self, stage: &mut Stage, at: TaskRef, client: ClientId, name: &str) {
+        match (stage.clusters().iter().position(|cluster| *cluster.name == *name), self.task(at)) {
+            (Some(cluster), Some(task)) => _ = task.clients.insert(client, cluster),
+            _ => self.abort(stage, at.process, format!("opens a client of the unknown cluster {name:?}")),
+        }
+    }
+
+    pub(crate) fn close_client(&mut self, stage: &mut Stage, at: TaskRef, client: ClientId) {
+        self.disconnect(stage, at, client, None);
+        self.task(at).into_iter().for_each(|task| _ = task.clients.remove(&client));
+    }
+
+    /// Closes one connection of a client, or all of them.
+    fn disconnect(&mut self, stage: &mut Stage, at: TaskRef, client: ClientId, node: Option<&NodeRef>) {
+        let Some(running) = &mut self.slots[at.process].running else { return };
+        let is_meant = |_: &Link, it: &mut Connection| {
+            (it.task, it.client) == (at.task, client) && node.is_none_or(|node| *node == it.node)
+        };
+        let closed: Vec<(Link, Connection)> = running.connections.extract_if(.., is_meant).collect();
+        for (link, connection) in closed {
+            stage.close(at.process, connection.cluster, link);
+            self.abandon_requests(stage, at.process, &connection);
+        }
+    }
+
+    pub(crate) fn abandon_requests(&mut self, stage: &mut Stage, process: usize, connection: &Connection) {
+        for (_, _, request) in &connection.pending {
+            self.observe(stage, process, Observation::Abandoned(request));
+        }
+    }
+
+    pub(crate) fn perform_kafka(
+        &mut self,
+        stage: &mut Stage,
+        at: TaskRef,
+        client: ClientId,
+        effect: ClientEffect<Infallible>,
+    ) {
+        let Some(cluster) = self.task(at).and_then(|task| task.clients.get(&client).copied()) else {
+            return self.abort(stage, at.process, "uses a Kafka client that is not open".to_owned());
+        };
+        let connections = &mut self.slots[at.process].running.as_mut().expect("its task runs").connections;
+        match effect {
+            ClientEffect::Connect(node) => {
+                self.last_link += 1;
+                let link = self.last_link;
+                let exists = stage.connect(at.process, cluster, link, &node.host, node.port);
+                connections.insert(
+                    link,
+                    Connection { task: at.task, client, cluster, node, pending: VecDeque::new() },
+                );
+                if !exists {
+                    let refused_at = stage.now().after_ms(1);
+                    self.post(stage, refused_at, at.process, Delivery::Kafka(LinkInput::Closed(link)));
+                }
+            }
+            ClientEffect::Send(node, request) => {
+                let found = connections
+                    .iter_mut()
+                    .find(|(_, it)| (it.task, it.client, &it.node) == (at.task, client, &node));
+                let Some((&link, connection)) = found else {
+                    return self.abort(
+                        stage,
+                        at.process,
+                        format!("sends a request to {node} without a connection"),
+                    );
+                };
+                if request.answered {
+                    connection.pending.push_back((request.correlation_id, stage.now(), request.body.clone()));
+                }
+                self.observe(stage, at.process, Observation::Request(&request.body));
+                let header = RequestHeader {
+                    api_key: request.body.api_key(),
+                    api_version: request.api_version,
+                    correlation_id: request.correlation_id,
+                    client_id: Some(request.client_id),
+                };
+                stage.send(at.process, cluster, link, header, request.body);
+            }
+            ClientEffect::Disconnect(node) => self.disconnect(stage, at, client, Some(&node)),
+            // The client closes the connection next.
+            ClientEffect::Refused(..) => {}
+        }
+    }
+
+    pub(crate) fn on_kafka(&mut self, stage: &mut Stage, process: usize, input: LinkInput) {
+        let (LinkInput::Connected(link) | LinkInput::Closed(link) | LinkInput::Response { link, .. }) = input
+        else {
+            return;
+        };
+        let Some(connections) = self.slots[process].running.as_mut().map(|it| &mut it.connections) else {
+            return;
+        };
+        // Otherwise the client has closed it, or it belongs to an earlier incarnation.
+        let Some(connection) = connections.get_mut(&link) else { return };
+        let (at, client, node) =
+            (TaskRef { process, task: connection.task }, connection.client, connection.node.clone());
+        let input = match input {
+            LinkInput::Response { correlation_id, body, stamp, .. } => {
+                if let Some((_, sent, request)) = connection.pending.pop_front_if(|it| it.0 == correlation_id)
+                {
+                    let is_stale = stamp.standing != Standing::Leads || stamp.is_loading;
+                    let observation =
+                        Observation::Response { request: &request, sent, response: &body, is_stale };
+                    self.observe(stage, process, observation);
+                }
+                ClientInput::Response(node, correlation_id, *body)
+            }
+            LinkInput::Connected(_) => ClientInput::Connected(node),
+            LinkInput::Closed(_) | LinkInput::Wake => {
+                let connection = connections.remove(&link).expect("it was found above");
+                self.abandon_requests(stage, process, &connection);
+                ClientInput::Disconnected(node)
+            }
+        };
+        self.input(stage, at, Input::Kafka(client, input));
+    }
+}

@@ -1,0 +1,37 @@
+//! The simulator's host for services: each [`Process`] runs a [`Service`](klamm_service::Service) under the same contract as in
+//! production, with Kafka connections to simulated brokers, HTTP between processes, a store, a skewed clock and a [`Model`] of
+//! its external system. Processes are killed, restarted, paused and partitioned, and a [`Checker`] judges what they do.
+//!
+//! - To test an application in a `#[test]`, use [`Simulation`].
+//! - To add a workload to `klamm sim`, implement [`Workload`] and return [`host`] from its `start`.
+//!
+//! `docs/simulate/applications.md` describes both, and `examples/payments` is a complete program.
+
+#![forbid(unsafe_code)]
+
+mod calls;
+mod checker;
+mod faults;
+mod host;
+mod http;
+mod kafka;
+mod lifecycle;
+mod log;
+mod model;
+mod process;
+mod record;
+mod simulation;
+mod source;
+mod state;
+
+pub use klamm_sim::clock::Time;
+pub use klamm_sim::swarm::Size;
+pub use klamm_sim::workload::{Bug, CheckCode, Cluster, Draw, Stage, Topic, Workload};
+
+pub use checker::{ASSERTION, Checker, Ending, Observation, Origin};
+pub use host::host;
+pub use log::{LoggedRecord, committed_records};
+pub use model::{External, Model};
+pub use process::{Process, url};
+pub use simulation::{Failure, Simulation};
+pub use source::Source;

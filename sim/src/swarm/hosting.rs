@@ -1,0 +1,67 @@
+//! The plan of a cluster that hosts a workload. It is calmer than others, so that the workload makes progress during the faults.
+
+use klamm_core::flaw::Flaw;
+use klamm_wire::Str;
+
+use super::{CALM, Cuts, Plan, Size, focus};
+use crate::clients::admin::NewTopic;
+use crate::faults::TABLE;
+use crate::random::Stream;
+
+/// Groups need some seconds to form, and sessions to expire.
+const CHAOS_MS_MIN: u64 = 5_000;
+const SMALL_CHAOS_MS_MAX: u64 = 7_000;
+/// More clients than such a cluster has of its own.
+const OWN_CLIENTS_MAX: usize = 8;
+
+impl Plan {
+    /// Draws such a cluster. A small one has no clients of its own, and a damaged one is not damaged.
+    pub(crate) fn draw_hosting(seed: u64, flaw: Option<Flaw>, size: Size, mut cuts: Cuts) -> Self {
+        let random = &mut Stream::new(seed, "hosting");
+        cuts.calm.extend((0..CALM.len()).filter(|_| random.chance(600_000)));
+        cuts.start_up_faults |= random.chance(800_000);
+        cuts.lasts_ms = cuts.lasts_ms.max(Some(CHAOS_MS_MIN));
+        if size == Size::Small {
+            let most = cuts.lasts_ms.unwrap_or(0).max(SMALL_CHAOS_MS_MAX);
+            cuts.chaos_ms = Some(cuts.chaos_ms.map_or(most, |cut| cut.min(most)));
+            cuts.calm.extend(0..CALM.len());
+            cuts.clients.extend(1..OWN_CLIENTS_MAX);
+        }
+        let size = match size {
+            Size::Small => Size::Any,
+            Size::Damaged => Size::Many,
+            size => size,
+        };
+        let mut plan = Self::draw_focused(seed, flaw, size, &cuts, Some(&focus::HOSTING));
+        let share = *random.pick(&[100_000, 300_000, 600_000]);
+        let is_kept: Vec<bool> = TABLE.iter().map(|_| random.chance(share)).collect();
+        plan.faults.retain(|(index, _)| is_kept[*index]);
+        plan.faults.iter_mut().for_each(|(_, gap_ms)| *gap_ms *= 2);
+        plan
+    }
+
+    /// Adds a topic of the workload, which is created before the cluster's own.
+    pub(crate) fn add_topic(&mut self, name: Str, partitions: u32, mut configs: Vec<(&'static str, String)>) {
+        let factor = self.brokers().len().min(3);
+        if configs.iter().all(|(key, _)| *key != "min.insync.replicas") {
+            configs.push(("min.insync.replicas", (factor.max(2) - 1).to_string()));
+        }
+        let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
+        let replication_factor = i16::try_from(factor).expect("at most three");
+        let topic = NewTopic { name, partitions, replication_factor, configs };
+        self.workload.admin.topics.insert(self.hosted_topics.len(), topic.clone());
+        self.hosted_topics.push(topic);
+    }
+
+    /// Adds faults of processes: a random selection, or all of them.
+    pub(crate) fn add_process_faults(&mut self, has_all: bool) {
+        for (index, kind) in TABLE.iter().enumerate().filter(|(_, kind)| kind.is_for_processes()) {
+            let random = &mut Stream::numbered(self.seed, kind.name, u64::MAX);
+            let (is_drawn, gap_ms) =
+                (random.chance(kind.chance), random.scaled(kind.gap_ms.0, kind.gap_ms.1));
+            if is_drawn || has_all {
+                self.faults.push((index, gap_ms));
+            }
+        }
+    }
+}
