@@ -11,7 +11,7 @@ use super::group::Group;
 use super::queries::Question;
 use super::{
     Closing, CommittedOffset, Consumer, ConsumerCommand, ConsumerConfig, ConsumerOptions, ConsumerOutcome,
-    Effects, FoundOffsets, Isolation, OffsetSpec, StartAt, TopicPattern,
+    ConsumerRecord, Effects, FoundOffsets, Isolation, OffsetSpec, StartAt, TopicPattern,
 };
 use crate::group::{GroupMetadata, RevocationId};
 use crate::metrics::{ConsumerMetrics, PartitionMetrics};
@@ -125,6 +125,25 @@ impl ExtendedConsumer {
     pub fn with_two_step_revocation(mut self, timeout_ms: u32) -> Self {
         self.0.revocation_timeout_ms = Some(timeout_ms);
         self
+    }
+
+    /// Takes back the last records of the last poll, as if it had not returned them. Records of partitions that have lost their
+    /// position since are dropped. [`ClientMachine::next_deadline`] changes.
+    pub fn put_back(&mut self, now: Now, records: Vec<ConsumerRecord>) {
+        let consumer = &mut self.0;
+        consumer.metrics.records_consumed =
+            consumer.metrics.records_consumed.saturating_sub(records.len() as u64);
+        for record in records.into_iter().rev() {
+            if let Some(state) = consumer.partitions.get_mut(&record.partition) {
+                state.put_back(record);
+            }
+        }
+        consumer.reindex(now);
+    }
+
+    /// Commits nothing automatically from now on, not even when it closes.
+    pub fn disable_auto_commit(&mut self) {
+        self.0.config.enable_auto_commit = false;
     }
 }
 

@@ -222,6 +222,17 @@ impl PartitionState {
         }
     }
 
+    /// Undoes the handing out of the last record.
+    pub(super) fn put_back(&mut self, record: ConsumerRecord) {
+        if self.position == Position::At && record.offset < self.next {
+            // The epoch of the record before is not kept.
+            (self.next, self.leader_epoch) = (record.offset, -1);
+            self.settled = self.settled.min(self.next);
+            self.buffered_bytes += held_bytes(&record);
+            self.buffered.push_front(record);
+        }
+    }
+
     fn mark_changed(&mut self, name: &TopicPartition, changed: &mut Vec<TopicPartition>) {
         if !core::mem::replace(&mut self.is_changed, true) {
             changed.push(name.clone());

@@ -240,6 +240,12 @@ impl ExtendedProducer {
         producer.find_leaders();
         Ok(true)
     }
+
+    /// Fails the records that wait for metadata with the next input, as if `max.block.ms` had passed: for an owner that has
+    /// seen [`ClientEffect::Refused`]. [`ClientMachine::next_deadline`] changes.
+    pub fn stop_waiting_for_metadata(&mut self) {
+        self.0.waiting.values_mut().flatten().for_each(|waiting| waiting.deadline = Timestamp::default());
+    }
 }
 
 impl Deref for ExtendedProducer {

@@ -219,7 +219,7 @@ impl ShareConsumer {
                 self.member.speak_up(now);
             }
             ShareCommand::Poll { max_records, timeout_ms } => {
-                self.accept_the_rest();
+                self.decide_remaining(Decision::Accept);
                 let deadline = now.monotonic.after_ms(i64::from(timeout_ms));
                 let overtaken = self.poll.replace(PendingPoll { max_records: max_records.max(1), deadline });
                 if overtaken.is_some() {
@@ -235,14 +235,20 @@ impl ShareConsumer {
         }
     }
 
-    fn accept_the_rest(&mut self) {
+    /// Decides about all records that were handed out and are not decided about. [`ClientMachine::next_deadline`] changes.
+    pub fn decide_remaining(&mut self, decision: Decision) {
         for ((partition, offset), node) in core::mem::take(&mut self.undecided) {
-            self.decide(&node, partition, offset, Decision::Accept);
+            self.decide(&node, partition, offset, decision);
         }
     }
 
+    /// Whether every decision has had its [`ShareOutcome::Decided`].
+    pub fn is_acknowledged(&self) -> bool {
+        self.sessions.values().all(Session::is_acknowledged)
+    }
+
     fn begin_close(&mut self, now: Now, fx: &mut Effects) {
-        self.accept_the_rest();
+        self.decide_remaining(Decision::Accept);
         for (node, held) in core::mem::take(&mut self.buffered) {
             let ConsumerRecord { partition, offset, .. } = held.record;
             self.decide(&node, partition, offset, Decision::Release);

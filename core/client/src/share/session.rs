@@ -66,8 +66,16 @@ pub(super) struct Session {
     /// Not told yet.
     decided: Decided,
     in_flight: bool,
+    /// The last request carried decisions.
+    has_told: bool,
     failures: u32,
     retry_at: Timestamp,
+}
+
+impl Session {
+    pub(super) fn is_acknowledged(&self) -> bool {
+        self.decided.is_empty() && !(self.in_flight && self.has_told)
+    }
 }
 
 type ByLeader = SortedMap<NodeRef, SortedSet<TopicPartition>>;
@@ -164,7 +172,7 @@ impl ShareConsumer {
             }
         }
         decided.values_mut().for_each(merge);
-        session.in_flight = true;
+        (session.in_flight, session.has_told) = (true, !decided.is_empty());
         let epoch = session.epoch;
         session.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
         let request = match wanted {

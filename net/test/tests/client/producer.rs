@@ -25,7 +25,7 @@ async fn tasks_share_a_small_buffer_and_each_record_gets_its_offset() {
                     ));
                     assert!(producer.metrics().buffered_bytes <= 4096);
                 }
-                klamm_net_client::Result::Ok(deliveries)
+                Ok::<_, klamm_net_client::Error>(deliveries)
             })
         };
         let mut written = Vec::new();
