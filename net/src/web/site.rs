@@ -1,6 +1,5 @@
 //! The names under which a listener may be addressed.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Router;
@@ -9,6 +8,7 @@ use axum::http::header::HOST;
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::{self, Next};
 use axum::response::IntoResponse as _;
+use klamm_net_client::http::{host_name, is_direct_host};
 
 /// How browsers reach a listener. Every request for [`Pages`](crate::pages::Pages) carries one.
 #[derive(Clone, Debug, Default)]
@@ -42,9 +42,7 @@ impl Site {
     /// Whether a request addresses the listener as `localhost` or by an IP address.
     #[must_use]
     pub fn is_direct(headers: &HeaderMap) -> bool {
-        let Some(host) = headers.get(HOST) else { return true };
-        let name = host_name(host.to_str().unwrap_or_default());
-        name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
+        headers.get(HOST).is_none_or(|host| is_direct_host(host.to_str().unwrap_or_default()))
     }
 
     /// The port is ignored, because proxies often drop it.
@@ -53,15 +51,6 @@ impl Site {
         let mut known = self.public_origins.iter().filter_map(|origin| origin.split_once("://"));
         known.any(|(_, authority)| host_name(authority).eq_ignore_ascii_case(host_name(host)))
     }
-}
-
-/// `HOST[:PORT]` without the port and without the brackets of an IPv6 address.
-fn host_name(authority: &str) -> &str {
-    let name = match authority.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
-        _ => authority,
-    };
-    name.trim_start_matches('[').trim_end_matches(']')
 }
 
 #[cfg(test)]

@@ -1,0 +1,152 @@
+//! Bodies between hyper and a task, with backpressure in both directions.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::BodyExt as _;
+use hyper::HeaderMap;
+use hyper::body::{Body, Frame, Incoming, SizeHint};
+use hyper::header::{self, HeaderName};
+use klamm_service::{CloseReason, ExchangeId, HttpInput};
+use tokio::sync::{Semaphore, mpsc};
+use tokio::time::{Instant, timeout};
+
+use crate::settings::Limits;
+use crate::task::{Inbox, Mail};
+
+/// A body is passed on in pieces of at most this size, so that the progress of a slow reader is visible.
+pub(crate) const PIECE_BYTES: usize = 64 << 10;
+/// The chunks of one body that may wait for the service.
+const CHUNKS_AHEAD: usize = 4;
+
+/// A part of a body that the service streams. A channel that closes without `End` aborts the body.
+pub(crate) enum Chunk {
+    Data(Bytes),
+    End,
+}
+
+/// A body that a service sends.
+#[derive(Default)]
+pub(crate) struct Sending {
+    rest: Bytes,
+    /// `None` once the end is known.
+    stream: Option<(ExchangeId, mpsc::UnboundedReceiver<Chunk>, Inbox)>,
+}
+
+impl Sending {
+    pub(crate) fn full(bytes: impl Into<Bytes>) -> Self {
+        Self { rest: bytes.into(), stream: None }
+    }
+
+    pub(crate) fn streamed(id: ExchangeId, inbox: Inbox) -> (Self, mpsc::UnboundedSender<Chunk>) {
+        let (sender, chunks) = mpsc::unbounded_channel();
+        (Self { rest: Bytes::new(), stream: Some((id, chunks, inbox)) }, sender)
+    }
+
+    /// Whether the service may still write to it.
+    pub(crate) fn is_open(&self) -> bool {
+        self.stream.is_some()
+    }
+}
+
+impl Body for Sending {
+    type Data = Bytes;
+    type Error = io::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<io::Result<Frame<Bytes>>>> {
+        while self.rest.is_empty() {
+            let Some((id, chunks, inbox)) = &mut self.stream else { return Poll::Ready(None) };
+            match ready!(chunks.poll_recv(cx)) {
+                Some(Chunk::Data(bytes)) => {
+                    inbox.part(*id, HttpInput::Writable);
+                    self.rest = bytes;
+                }
+                Some(Chunk::End) => self.stream = None,
+                None => return Poll::Ready(Some(Err(aborted()))),
+            }
+        }
+        let length = self.rest.len().min(PIECE_BYTES);
+        Poll::Ready(Some(Ok(Frame::data(self.rest.split_to(length)))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.rest.is_empty() && !self.is_open()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        if self.is_open() { SizeHint::new() } else { SizeHint::with_exact(self.rest.len() as u64) }
+    }
+}
+
+pub(crate) fn aborted() -> io::Error {
+    io::Error::new(io::ErrorKind::ConnectionAborted, "the service aborted the exchange")
+}
+
+/// Passes a peer's body to a task, and ends it with `End` or `Closed`.
+pub(crate) async fn receive(id: ExchangeId, body: Incoming, limits: Option<Limits>, inbox: Inbox) {
+    let last = match receive_chunks(id, body, limits, &inbox).await {
+        Ok(()) => HttpInput::End,
+        Err(reason) => HttpInput::Closed(reason),
+    };
+    inbox.part(id, last);
+}
+
+async fn receive_chunks(
+    id: ExchangeId,
+    mut body: Incoming,
+    limits: Option<Limits>,
+    inbox: &Inbox,
+) -> Result<(), CloseReason> {
+    let window = Arc::new(Semaphore::new(CHUNKS_AHEAD));
+    let (mut received, mut waited) = (0, Duration::ZERO);
+    while !body.is_end_stream() {
+        // The time for which the service pauses does not count against the peer.
+        let place = window.clone().acquire_owned().await.expect("the semaphore is never closed");
+        let frame = match &limits {
+            None => body.frame().await,
+            Some(limits) => {
+                let patience = limits.idle_timeout.min(limits.body_timeout.saturating_sub(waited));
+                let start = Instant::now();
+                let frame = timeout(patience, body.frame()).await.map_err(|_| CloseReason::TimedOut)?;
+                waited += start.elapsed();
+                frame
+            }
+        };
+        let Some(frame) = frame else { break };
+        let frame = frame.map_err(|error| CloseReason::Lost(error.to_string().into()))?;
+        // Trailers are dropped.
+        let Some(chunk) = frame.into_data().ok().filter(|chunk| !chunk.is_empty()) else { continue };
+        received += chunk.len() as u64;
+        if limits.is_some_and(|limits| received > limits.body_bytes) {
+            return Err(CloseReason::TooLarge);
+        }
+        inbox.send(Mail::Part(id, HttpInput::Data(chunk), Some(place)));
+    }
+    Ok(())
+}
+
+/// Removes the headers that describe one connection or the framing of a body. Source: RFC 9110, section 7.6.1.
+pub(crate) fn remove_connection_headers(headers: &mut HeaderMap) {
+    let listed = headers.get_all(header::CONNECTION).iter().filter_map(|value| value.to_str().ok());
+    let listed: Vec<HeaderName> =
+        listed.flat_map(|names| names.split(',')).filter_map(|name| name.trim().parse().ok()).collect();
+    let always = [
+        header::CONNECTION,
+        header::CONTENT_LENGTH,
+        header::EXPECT,
+        header::HOST,
+        header::PROXY_AUTHORIZATION,
+        header::TE,
+        header::TRAILER,
+        header::TRANSFER_ENCODING,
+        header::UPGRADE,
+        HeaderName::from_static("keep-alive"),
+    ];
+    for name in listed.into_iter().chain(always) {
+        headers.remove(name);
+    }
+}
