@@ -9,6 +9,7 @@ pub mod machine;
 mod nodes;
 mod panel;
 pub mod properties;
+pub mod services;
 pub mod signals;
 mod sources;
 mod supervisor;
@@ -33,6 +34,7 @@ use klamm_net::{Ended, Limits, Server, ServerConfig, StartError, TokioPlatform};
 use klamm_wire::Str;
 
 use self::first_start::FirstStart;
+use self::services::Services;
 use self::sources::{Request, Sources};
 use crate::console;
 use crate::context::Context;
@@ -83,6 +85,10 @@ pub struct Serve {
     /// Log format: plain text, or JSON with the field names of the Elastic Common Schema [default: text]
     #[arg(long, value_enum, value_name = "FORMAT")]
     log_format: Option<Lines>,
+    /// Also run these services in this process, connected to the broker; `all` is every service of this binary. Each listens
+    /// on its default port of 127.0.0.1, unless an address is given
+    #[arg(long, value_name = "NAME[=HOST:PORT]", value_delimiter = ',', conflicts_with_all = ["check", "health"])]
+    with: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -114,6 +120,7 @@ impl Serve {
             data: None,
             flush: None,
             log_format: None,
+            with: Vec::new(),
         }
     }
 
@@ -133,6 +140,7 @@ impl Serve {
         }
         let properties = sources.properties.clone();
         let mut settings = self.settings(&properties)?;
+        let services = Services::choose(&self.with, &settings.config)?;
         self.begin_log(&mut settings, &sources, context)?;
         let preflight = klamm_net::tls::preflight(&settings);
         for warning in &preflight.warnings {
@@ -144,12 +152,15 @@ impl Serve {
         let runtime = runtime(&settings.driver, self.nodes);
         let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
         let outcome = match self.nodes {
-            Some(nodes) => runtime.block_on(nodes::serve(self.cluster_config(settings, nodes)?, context)),
+            Some(nodes) => {
+                runtime.block_on(nodes::serve(self.cluster_config(settings, nodes)?, services, context))
+            }
             None => {
                 let variables = properties.entries().iter().filter(|entry| entry.line == 0).count();
                 let variables = self.config_from_env.then(|| variables - sources.from_jaas_file);
                 let tls = std::mem::take(&mut settings.tls);
-                runtime.block_on(serve(self.server_config(settings, first_start)?, &tls, variables, context))
+                let config = self.server_config(settings, first_start)?;
+                runtime.block_on(serve(config, &tls, variables, services, context))
             }
         };
         // Connections that are still open end with the process.
@@ -334,6 +345,7 @@ async fn serve(
     config: ServerConfig,
     tls: &BTreeMap<Str, TlsSettings>,
     variables: Option<usize>,
+    mut services: Services,
     context: &Context,
 ) -> Outcome {
     let mut signals = signals::Signals::new()
@@ -359,13 +371,14 @@ async fn serve(
         // Never the first to end.
         () = say_after(SILENCE, &waits_for) => unreachable!("it has nothing to say but once"),
     };
-    if is_ready {
+    if is_ready && services.start(clients.map(|clients| server.addresses()[clients]), &mut signals).await {
         let health = supervisor::HealthSocket::open();
         match (panel, clients) {
             (Some(panel), Some(clients)) => panel.print(
                 server.addresses()[clients],
                 server.http_address(),
                 server.console_address(),
+                &services.urls(),
                 context,
             ),
             _ => panel::controller(server.addresses()[0], web, server.http_address(), context),
@@ -377,13 +390,16 @@ async fn serve(
         tokio::select! {
             ended = server.ended() => return outcome(ended, &log_dirs),
             () = health.answer(&server) => {}
+            () = services.ended() => {}
             () = signals.next() => {}
         }
     }
     supervisor::notify("STOPPING=1");
     say("shutting down; press Ctrl-C again to stop immediately");
     tokio::select! {
-        ended = server.shutdown() => outcome(ended, &log_dirs),
+        (stopped, ended) = async { (services.stop().await, server.shutdown().await) } => {
+            outcome(ended, &log_dirs).and(stopped)
+        }
         () = signals.next_urgent() => {
             let why = "the shutdown was interrupted";
             Err(Failure::new(Exit::Interrupted, "stopped immediately", why).next("the next start recovers the logs"))
@@ -462,11 +478,7 @@ fn told(error: &StartError) -> Failure {
 
 /// `host:port`, which clients are told, too; an IPv6 address stands in brackets.
 fn address(text: &str) -> Result<(String, u16), Failure> {
-    let parsed = text.rsplit_once(':').and_then(|(host, port)| {
-        let host = host.strip_prefix('[').map_or(Some(host), |rest| rest.strip_suffix(']'))?;
-        Some((host.to_owned(), port.parse().ok()?))
-    });
-    let (host, port) = parsed.ok_or_else(|| {
+    let (host, port) = host_and_port(text).ok_or_else(|| {
         let why = format!("'{text}' is not in the form HOST:PORT");
         Failure::new(Exit::Usage, "cannot listen", why).next("try --listen 127.0.0.1:9092")
     })?;
@@ -477,6 +489,12 @@ fn address(text: &str) -> Result<(String, u16), Failure> {
         return Err(Failure::new(Exit::Usage, "cannot start", why).next(next));
     }
     Ok((host, port))
+}
+
+fn host_and_port(text: &str) -> Option<(String, u16)> {
+    let (host, port) = text.rsplit_once(':')?;
+    let host = host.strip_prefix('[').map_or(Some(host), |rest| rest.strip_suffix(']'))?;
+    Some((host.to_owned(), port.parse().ok()?))
 }
 
 /// Files held open for logs, and connections, of so many descriptors. Some are left for listeners, for other nodes, and for what

@@ -5,6 +5,7 @@ use klamm_net::TokioPlatform;
 use klamm_net::cluster::control::Control;
 use klamm_net::cluster::{Cluster, ClusterConfig};
 
+use super::services::Services;
 use super::{pages, panel, signals, supervisor, told};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -74,7 +75,7 @@ pub(super) fn refuse_places(node: &Config) -> Result<(), Failure> {
 }
 
 /// Runs a cluster until it is told to stop.
-pub(super) async fn serve(config: ClusterConfig, context: &Context) -> Outcome {
+pub(super) async fn serve(config: ClusterConfig, mut services: Services, context: &Context) -> Outcome {
     let mut signals = signals::Signals::new()
         .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
     let started = Cluster::start_with(TokioPlatform::current(), &config, pages(&config.node)).await;
@@ -88,23 +89,28 @@ pub(super) async fn serve(config: ClusterConfig, context: &Context) -> Outcome {
             let _ = cluster.shutdown().await;
             return Err(Failure::new(Exit::Failure, format!("cannot start node {id}"), why));
         },
-        () = signals.next() => return stop(cluster, &mut signals).await,
+        () = signals.next() => return stop(cluster, services, &mut signals).await,
     }
-    panel::cluster(&config, &cluster, context);
-    supervisor::notify("READY=1");
-    signals.next().await;
-    stop(cluster, &mut signals).await
+    if services.start(cluster.members.iter().map(|member| member.address), &mut signals).await {
+        panel::cluster(&config, &cluster, &services.urls(), context);
+        supervisor::notify("READY=1");
+        tokio::select! {
+            () = services.ended() => {}
+            () = signals.next() => {}
+        }
+    }
+    stop(cluster, services, &mut signals).await
 }
 
-async fn stop(cluster: Cluster, signals: &mut signals::Signals) -> Outcome {
+async fn stop(cluster: Cluster, services: Services, signals: &mut signals::Signals) -> Outcome {
     supervisor::notify("STOPPING=1");
     say("shutting down all nodes; press Ctrl-C again to stop immediately");
     tokio::select! {
-        stopped = cluster.shutdown() => stopped.map_err(|failed| {
+        (services, stopped) = async { (services.stop().await, cluster.shutdown().await) } => stopped.map_err(|failed| {
             let why: Vec<String> = failed.iter().map(|(id, why)| format!("node {id}: {why}")).collect();
             Failure::new(Exit::Failure, "some nodes did not shut down cleanly", why.join("; "))
                 .next("the next start recovers the logs")
-        }),
+        }).and(services),
         () = signals.next_urgent() => {
             let why = "the shutdown was interrupted";
             Err(Failure::new(Exit::Interrupted, "stopped immediately", why).next("the next start recovers the logs"))

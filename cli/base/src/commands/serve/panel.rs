@@ -78,6 +78,7 @@ impl Panel {
         address: SocketAddr,
         http: Option<&Http>,
         console: Option<SocketAddr>,
+        services: &Services,
         context: &Context,
     ) {
         let console = self.web.console(http, console);
@@ -87,11 +88,11 @@ impl Panel {
         let dirs: Vec<String> = self.log_dirs.iter().map(|dir| absolute(dir)).collect();
         if context.is_json() {
             let panel = json!({ "address": address, "data": dirs, "flush": flush_name(self.flush), "http": http_name(http), "console": console });
-            print_line(&panel.to_string());
+            print_json(panel, services);
             return;
         }
         if logging::is_json() {
-            return say_ready(&address);
+            return say_ready(&address, services);
         }
         print_head("is ready", context);
         print_line(&format!("  address  {}", bold(&address, context)));
@@ -100,6 +101,7 @@ impl Panel {
         if let Some(console) = console {
             print_line(&format!("  console  {}", bold(&console, context)));
         }
+        print_services(services, context);
         print_http(self.web, http);
         if self.variables > 0 {
             let keys = counted(self.variables, "key");
@@ -121,7 +123,7 @@ pub(super) fn controller(address: SocketAddr, web: Web, http: Option<&Http>, con
         return;
     }
     if logging::is_json() {
-        return say_ready(&address.to_string());
+        return say_ready(&address.to_string(), &[]);
     }
     print_head("is ready: a controller only, with no client listener", context);
     print_line(&format!("  address  {}", bold(&address.to_string(), context)));
@@ -131,7 +133,7 @@ pub(super) fn controller(address: SocketAddr, web: Web, http: Option<&Http>, con
 }
 
 /// What a cluster in one process says.
-pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Context) {
+pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, services: &Services, context: &Context) {
     let (flush, web) = (config.node.topic.flush_policy, Web::new(&config.node));
     let console = |member: &klamm_net::cluster::Member| web.console(member.http.as_ref(), member.console);
     let addresses: Vec<String> = cluster.members.iter().map(|member| member.address.to_string()).collect();
@@ -143,11 +145,11 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
             "nodes": cluster.members.iter().map(node).collect::<Value>(),
             "flush": flush_name(flush),
         });
-        print_line(&panel.to_string());
+        print_json(panel, services);
         return;
     }
     if logging::is_json() {
-        return say_ready(&addresses.join(","));
+        return say_ready(&addresses.join(","), services);
     }
     print_head(&format!("is ready: a cluster of {} nodes", cluster.members.len()), context);
     for member in &cluster.members {
@@ -160,6 +162,7 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
     if let Some(first) = cluster.members.iter().find_map(console) {
         print_line(&format!("  console  {}", bold(&first, context)));
     }
+    print_services(services, context);
     print_http_of_all(web, cluster);
     let data = match &*config.directory {
         directory if directory == Path::new(super::DIRECTORY) => String::new(),
@@ -171,6 +174,20 @@ pub(super) fn cluster(config: &ClusterConfig, cluster: &Cluster, context: &Conte
     print_commands(&server, &[format!("cluster status{server}"), format!("cluster kill {last}{data}")]);
     print_line("");
     print_line("Ctrl-C stops all nodes.");
+}
+
+/// The names and URLs of the services in this process.
+type Services = [(&'static str, String)];
+
+fn print_services(services: &Services, context: &Context) {
+    services.iter().for_each(|(name, url)| print_line(&format!("  {name:<8} {}", bold(url, context))));
+}
+
+fn print_json(mut panel: Value, services: &Services) {
+    for (name, url) in services {
+        panel["services"][*name] = url.as_str().into();
+    }
+    print_line(&panel.to_string());
 }
 
 /// Where health and metrics are served, or why they are not.
@@ -207,7 +224,8 @@ fn server_option(address: &str) -> String {
 }
 
 /// All that programs need who read the log. Advice is for people.
-fn say_ready(address: &str) {
+fn say_ready(address: &str, services: &Services) {
+    services.iter().for_each(|(name, url)| logging::say(&format!("the service {name} is ready at {url}")));
     logging::say(&format!("Klamm {} is ready at {address}", env!("CARGO_PKG_VERSION")));
 }
 

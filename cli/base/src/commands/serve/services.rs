@@ -1,0 +1,215 @@
+//! `klamm serve --with`: services in the broker's process. They start after the broker is ready, and stop before it.
+
+use std::future::poll_fn;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::Pin;
+use std::sync::OnceLock;
+use std::task::Poll;
+
+use klamm_core::config::{Config, SecurityProtocol};
+use klamm_wire::Str;
+use tokio::sync::oneshot;
+
+use super::signals::Signals;
+use crate::exit::{Exit, Failure, Outcome};
+
+/// Why a service does not start, or has failed.
+pub type Error = Box<dyn std::error::Error + Send + Sync>;
+/// Completes when a service is ready.
+pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>;
+
+static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
+
+/// Declares the services of this binary, before any command runs. Later calls have no effect.
+pub fn register(entries: &'static [Entry]) {
+    COMPILED_IN.get_or_init(|| entries);
+}
+
+/// A service that `--with` can name.
+#[derive(Debug)]
+pub struct Entry {
+    name: &'static str,
+    default_port: u16,
+    start: fn(Place) -> Starting,
+}
+
+impl Entry {
+    /// A service that listens on this port of the loopback interface, unless `--with` gives an address.
+    pub const fn new(name: &'static str, default_port: u16, start: fn(Place) -> Starting) -> Self {
+        Self { name, default_port, start }
+    }
+}
+
+/// Where a service runs.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Place {
+    /// The name of the service.
+    pub name: &'static str,
+    /// The host to listen on.
+    pub host: String,
+    /// The port to listen on.
+    pub port: u16,
+    /// The brokers of this process, which use PLAINTEXT.
+    pub brokers: Vec<(Str, u16)>,
+    /// The names and URLs of the services that have already started.
+    pub services: Vec<(&'static str, String)>,
+}
+
+/// A service that is ready.
+pub struct Started {
+    url: String,
+    stop: oneshot::Sender<()>,
+    ended: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>,
+}
+
+impl Started {
+    /// The future of `run` completes when the service has ended. It shuts the service down when its argument completes.
+    pub fn new<F>(url: String, run: impl FnOnce(oneshot::Receiver<()>) -> F) -> Self
+    where
+        F: Future<Output = Result<(), Error>> + Send + 'static,
+    {
+        let (stop, stopped) = oneshot::channel();
+        Self { url, stop, ended: Box::pin(run(stopped)) }
+    }
+}
+
+/// The services of one `klamm serve`.
+pub(super) struct Services {
+    /// With host and port, in the order of the table.
+    chosen: Vec<(&'static Entry, String, u16)>,
+    running: Vec<(&'static str, Started)>,
+    /// The first failure.
+    outcome: Outcome,
+}
+
+impl Services {
+    /// Reads the values of `--with`.
+    pub(super) fn choose(with: &[String], node: &Config) -> Result<Self, Failure> {
+        let table = COMPILED_IN.get().copied().unwrap_or_default();
+        let refuse = |why: String, next: &str| Failure::new(Exit::Usage, "cannot use --with", why).next(next);
+        let mut addresses: Vec<Option<(String, u16)>> = vec![None; table.len()];
+        let mut wants_all = false;
+        for text in with.iter().map(|text| text.trim()) {
+            if text == "all" && !table.is_empty() {
+                wants_all = true;
+                continue;
+            }
+            let (name, address) =
+                text.split_once('=').map_or((text, None), |(name, rest)| (name, Some(rest)));
+            let Some(index) = table.iter().position(|entry| entry.name == name) else {
+                return Err(refuse(unknown(name, table), next_step(table)));
+            };
+            let address = match address {
+                None => loopback(&table[index]),
+                Some(text) => {
+                    super::host_and_port(text).filter(|(host, _)| !host.is_empty()).ok_or_else(|| {
+                        let example = format!("try --with {name}=127.0.0.1:{}", table[index].default_port);
+                        refuse(format!("'{}' is not in the form HOST:PORT", text.escape_debug()), &example)
+                    })?
+                }
+            };
+            if addresses[index].replace(address).is_some() {
+                return Err(refuse(format!("{name} is named twice"), "name each service once"));
+            }
+        }
+        let protocol = node.broker_listeners().next().map(|listener| node.security_protocol(&listener.name));
+        if !with.is_empty() && protocol != Some(SecurityProtocol::Plaintext) {
+            let why = "services in this process have no credentials, so they need a broker whose first client \
+                 listener uses PLAINTEXT";
+            return Err(refuse(why.into(), "run the service in its own process"));
+        }
+        let chosen = table.iter().zip(addresses).filter_map(|(entry, address)| {
+            let (host, port) = address.or_else(|| wants_all.then(|| loopback(entry)))?;
+            Some((entry, host, port))
+        });
+        Ok(Self { chosen: chosen.collect(), running: Vec::new(), outcome: Ok(()) })
+    }
+
+    /// Starts the services one after the other. Returns `false` after a failure or a signal.
+    pub(super) async fn start(
+        &mut self,
+        brokers: impl IntoIterator<Item = SocketAddr>,
+        signals: &mut Signals,
+    ) -> bool {
+        let brokers: Vec<(Str, u16)> = brokers.into_iter().map(reachable).collect();
+        for (entry, host, port) in std::mem::take(&mut self.chosen) {
+            let name = entry.name;
+            let place = Place { name, host, port, brokers: brokers.clone(), services: self.urls() };
+            let started = tokio::select! {
+                started = (entry.start)(place) => started,
+                () = signals.next() => return false,
+            };
+            match started {
+                Ok(started) => self.running.push((name, started)),
+                Err(error) => {
+                    let failure =
+                        Failure::new(Exit::Failure, format!("cannot start the service {name}"), error);
+                    self.outcome = Err(failure.next(format!("--with {name}=HOST:PORT sets its address")));
+                    return false;
+                }
+            }
+        }
+        true
+    }
+
+    /// The names and URLs of the running services.
+    pub(super) fn urls(&self) -> Vec<(&'static str, String)> {
+        self.running.iter().map(|(name, started)| (*name, started.url.clone())).collect()
+    }
+
+    /// Waits until a service ends by itself, which is a failure. Cancellation-safe.
+    pub(super) async fn ended(&mut self) {
+        let (index, result) = poll_fn(|cx| {
+            let polled = self.running.iter_mut().map(|(_, started)| started.ended.as_mut().poll(cx));
+            let mut polled = polled.enumerate().map(|(index, poll)| poll.map(|result| (index, result)));
+            polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
+        })
+        .await;
+        let (name, _) = self.running.remove(index);
+        self.outcome = Err(failed(name, &result.err().unwrap_or_else(|| "it has stopped by itself".into())));
+    }
+
+    /// Stops the services, the last one first. Returns the first failure since their start.
+    pub(super) async fn stop(mut self) -> Outcome {
+        while let Some((name, Started { stop, ended, .. })) = self.running.pop() {
+            drop(stop);
+            let stopped = ended.await.map_err(|error| failed(name, &error));
+            self.outcome = self.outcome.and(stopped);
+        }
+        self.outcome
+    }
+}
+
+fn failed(name: &str, error: &Error) -> Failure {
+    Failure::new(Exit::Failure, format!("the service {name} has failed"), error)
+}
+
+fn loopback(entry: &Entry) -> (String, u16) {
+    (Ipv4Addr::LOCALHOST.to_string(), entry.default_port)
+}
+
+/// The address under which this process reaches one of its own listeners.
+fn reachable(address: SocketAddr) -> (Str, u16) {
+    let ip = match address.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) | IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    (ip.to_string().into(), address.port())
+}
+
+fn unknown(name: &str, table: &[Entry]) -> String {
+    let names: Vec<&str> = table.iter().map(|entry| entry.name).collect();
+    match &names[..] {
+        [] => "this binary has no services".to_owned(),
+        _ => format!("this binary has no service '{}', only {}", name.escape_debug(), names.join(", ")),
+    }
+}
+
+fn next_step(table: &[Entry]) -> &'static str {
+    match (COMPILED_IN.get(), table) {
+        (None, _) => "build it with the Cargo feature `services`",
+        (_, []) => "remove the option",
+        _ => "name one of these, or all",
+    }
+}
