@@ -44,6 +44,7 @@ impl<K: Copy + Ord> Connections<K> {
             awaited: Arc::clone(&awaited),
             unwritten: unwritten.clone(),
             reports: self.reports.clone(),
+            _guard: Arc::new(()),
         };
         platform.spawn(connection.run(frames_in));
         self.owners.insert(number, client);
