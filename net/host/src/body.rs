@@ -12,6 +12,7 @@ use hyper::HeaderMap;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::header::{self, HeaderName};
 use klamm_service::{CloseReason, ExchangeId, HttpInput};
+use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout};
 
@@ -20,6 +21,8 @@ use crate::task::{Inbox, Mail};
 
 /// A body is passed on in pieces of at most this size, so that the progress of a slow reader is visible.
 pub(crate) const PIECE_BYTES: usize = 64 << 10;
+/// How long input is discarded after an early response, so that the client can read that response.
+pub(crate) const LINGER_MAX: Duration = Duration::from_secs(2);
 /// The chunks of one body that may wait for the service.
 const CHUNKS_AHEAD: usize = 4;
 
@@ -86,8 +89,49 @@ pub(crate) fn aborted() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionAborted, "the service aborted the exchange")
 }
 
+/// A body that a peer sends.
+///
+/// Dropping an unfinished HTTP/2 request body would reset its stream, and some clients, such as curl 7.88, then discard the 401 or
+/// 413 that they have received. So the rest of such a body is read and discarded, for a bounded time.
+pub(crate) struct Receiving {
+    /// `None` only while it is dropped.
+    body: Option<Incoming>,
+    /// Where the rest is discarded.
+    lingers_on: Option<Handle>,
+}
+
+impl Receiving {
+    pub(crate) fn new(body: Incoming, lingers: bool) -> Self {
+        Self { body: Some(body), lingers_on: lingers.then(Handle::current) }
+    }
+
+    pub(crate) fn is_ended(&self) -> bool {
+        self.body.as_ref().is_none_or(Body::is_end_stream)
+    }
+
+    /// The length that the peer has declared, or 0.
+    pub(crate) fn declared_bytes(&self) -> u64 {
+        self.body.as_ref().map_or(0, |body| body.size_hint().lower())
+    }
+
+    async fn frame(&mut self) -> Option<hyper::Result<Frame<Bytes>>> {
+        self.body.as_mut()?.frame().await
+    }
+}
+
+impl Drop for Receiving {
+    fn drop(&mut self) {
+        if let (Some(runtime), Some(mut body)) = (&self.lingers_on, self.body.take())
+            && !body.is_end_stream()
+        {
+            let discard = async move { while let Some(Ok(_)) = body.frame().await {} };
+            runtime.spawn(async move { timeout(LINGER_MAX, discard).await });
+        }
+    }
+}
+
 /// Passes a peer's body to a task, and ends it with `End` or `Closed`.
-pub(crate) async fn receive(id: ExchangeId, body: Incoming, limits: Option<Limits>, inbox: Inbox) {
+pub(crate) async fn receive(id: ExchangeId, body: Receiving, limits: Option<Limits>, inbox: Inbox) {
     let last = match receive_chunks(id, body, limits, &inbox).await {
         Ok(()) => HttpInput::End,
         Err(reason) => HttpInput::Closed(reason),
@@ -97,13 +141,13 @@ pub(crate) async fn receive(id: ExchangeId, body: Incoming, limits: Option<Limit
 
 async fn receive_chunks(
     id: ExchangeId,
-    mut body: Incoming,
+    mut body: Receiving,
     limits: Option<Limits>,
     inbox: &Inbox,
 ) -> Result<(), CloseReason> {
     let window = Arc::new(Semaphore::new(CHUNKS_AHEAD));
     let (mut received, mut waited) = (0, Duration::ZERO);
-    while !body.is_end_stream() {
+    while !body.is_ended() {
         // The time for which the service pauses does not count against the peer.
         let place = window.clone().acquire_owned().await.expect("the semaphore is never closed");
         let frame = match &limits {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use hyper::body::{Body as _, Incoming};
 use hyper::{Response, StatusCode};
 use klamm_net_client::http::Client;
 use klamm_service::{Body, CloseReason, ExchangeId, HttpEffect, HttpInput, RequestHead};
@@ -10,7 +9,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::task::AbortHandle;
 
-use crate::body::{Chunk, Sending, receive, remove_connection_headers};
+use crate::body::{Chunk, Receiving, Sending, receive, remove_connection_headers};
 use crate::outgoing;
 use crate::server::{rejection, too_large};
 use crate::settings::Limits;
@@ -20,7 +19,7 @@ use crate::task::{Inbox, Mail};
 pub(crate) struct Arrival {
     pub(crate) id: ExchangeId,
     pub(crate) head: Box<RequestHead>,
-    pub(crate) body: Incoming,
+    pub(crate) body: Receiving,
     /// `None` for an open-ended stream.
     pub(crate) limits: Option<Limits>,
     pub(crate) responder: oneshot::Sender<Response<Sending>>,
@@ -70,7 +69,7 @@ impl Exchanges {
         let Arrival { id, head, body, limits, responder } = arrival;
         let exchange = self.open.entry(id).or_default();
         (exchange.is_incoming, exchange.responder) = (true, Some(responder));
-        if body.is_end_stream() {
+        if body.is_ended() {
             exchange.held.push_back((HttpInput::End, None));
         } else {
             exchange.receiver =

@@ -15,7 +15,7 @@ use klamm_net_client::TokioPlatform;
 use klamm_net_client::http::{self, Client, Proxies};
 use klamm_service::{CloseReason, ExchangeId, HttpInput, RequestHead, ResponseHead};
 
-use crate::body::{Sending, receive, remove_connection_headers};
+use crate::body::{Receiving, Sending, receive, remove_connection_headers};
 use crate::task::Inbox;
 
 /// The client of all tasks. It keeps connections, and uses no proxy: forwarded requests carry the callers' credentials.
@@ -48,7 +48,7 @@ pub(crate) async fn exchange(client: Client, id: ExchangeId, head: RequestHead, 
             let mut head = ResponseHead::new(parts.status);
             head.headers = parts.headers;
             inbox.part(id, HttpInput::Response(Box::new(head)));
-            return receive(id, body, None, inbox).await;
+            return receive(id, Receiving::new(body, false), None, inbox).await;
         }
         Ok(Err(error)) if is_begun.load(Ordering::SeqCst) => CloseReason::Lost(error.to_string().into()),
         Ok(Err(error)) => CloseReason::NotSent(error.to_string().into()),

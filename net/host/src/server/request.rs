@@ -13,7 +13,7 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::header::{
     AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, Entry, HOST, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
 };
-use hyper::{Method, Request, Response, StatusCode};
+use hyper::{Method, Request, Response, StatusCode, Version};
 use klamm_net_client::Platform as _;
 use klamm_net_client::http::{host_name, is_direct_host};
 use klamm_service::{CloseReason, ExchangeId, HttpInput, RequestHead};
@@ -22,7 +22,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use super::Server;
 use super::connection::Connection;
 use crate::authentication::Denied;
-use crate::body::{Sending, aborted};
+use crate::body::{Receiving, Sending, aborted};
 use crate::exchanges::Arrival;
 use crate::lock;
 use crate::task::{Inbox, Mail};
@@ -70,6 +70,7 @@ impl Server {
     /// `None` if the service has aborted the exchange, or has halted.
     async fn dispatch(&self, serving: &mut Serving, request: Request<Incoming>) -> Option<Response<Sending>> {
         let (mut parts, body) = request.into_parts();
+        let body = Receiving::new(body, parts.version == Version::HTTP_2);
         let Some(target) = parts.uri.path_and_query().filter(|_| parts.uri.path().starts_with('/')) else {
             return Some(rejection(StatusCode::BAD_REQUEST, "the request target is not a path"));
         };
@@ -114,7 +115,7 @@ impl Server {
         &self,
         serving: &mut Serving,
         head: Box<RequestHead>,
-        body: Incoming,
+        body: Receiving,
     ) -> Option<Response<Sending>> {
         let inboxes = &self.shared.inboxes;
         let route = match catch_unwind(AssertUnwindSafe(|| (self.route)(&head, inboxes.len()))) {
@@ -125,7 +126,7 @@ impl Server {
             }
         };
         let limits = (!route.is_stream).then_some(self.limits);
-        if limits.is_some_and(|limits| body.size_hint().lower() > limits.body_bytes) {
+        if limits.is_some_and(|limits| body.declared_bytes() > limits.body_bytes) {
             return Some(too_large());
         }
         let task = route.task.unwrap_or_else(|| self.last_task.fetch_add(1, Ordering::Relaxed) as usize);

@@ -11,12 +11,13 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep, sleep};
 
+use crate::body::LINGER_MAX;
+
 /// The first bytes of each HTTP/2 connection, after ALPN and with prior knowledge alike. Source: RFC 9113, section 3.4.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Closing a socket with unread data resets the connection, and the client may lose a 413 or 431. So a close discards input until
-/// the client closes, is silent for the first duration, or has used up the second. Source: RFC 9112, section 9.6.
+/// the client closes, is silent for this long, or has used up [`LINGER_MAX`]. Source: RFC 9112, section 9.6.
 const LINGER_SILENCE: Duration = Duration::from_millis(200);
-const LINGER_MAX: Duration = Duration::from_secs(2);
 
 pub(super) struct Socket {
     stream: Secured<TcpStream>,
