@@ -105,7 +105,7 @@ impl Bearer {
     }
 
     /// Tells a client each new token, until it has ended.
-    pub(crate) async fn renew<P: Platform>(&self, platform: P, client: mpsc::Sender<Secret>) {
+    pub async fn renew<P: Platform>(&self, platform: P, client: mpsc::Sender<Secret>) {
         let mut told = None;
         loop {
             let wait_ms = match self.0.refreshed(&platform).await {

@@ -3,6 +3,7 @@
 //! The machine's task owns all state; connections only move bytes and decode responses. Both sides of a
 //! connection end when the machine lets go of it.
 
+pub mod connections;
 #[cfg(test)]
 mod tests;
 
@@ -424,15 +425,22 @@ impl<P: Platform, M: ClientMachine> Driver<P, M> {
     }
 
     fn send(&mut self, node: &NodeRef, request: &ClientRequest) {
-        let Some(handle) = self.connections.get(node) else { return };
+        if let Some(handle) = self.connections.get(node) {
+            handle.send(request);
+        }
+    }
+}
+
+impl Handle {
+    fn send(&self, request: &ClientRequest) {
         if request.answered {
             let awaited = (request.correlation_id, request.body.api_key(), request.api_version);
-            handle.awaited.lock().expect("no holder of this lock panics").push_back(awaited);
+            self.awaited.lock().expect("no holder of this lock panics").push_back(awaited);
         }
         let frame = frames::encode(request).into_vec();
-        handle.unwritten.add(frame.iter().map(Bytes::len).sum());
+        self.unwritten.add(frame.iter().map(Bytes::len).sum());
         // A connection that has ended says so by itself.
-        let _ = handle.frames.send(frame);
+        let _ = self.frames.send(frame);
     }
 }
 

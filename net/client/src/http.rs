@@ -5,6 +5,7 @@
 
 mod connect;
 mod fetch;
+mod host;
 mod proxy;
 mod url;
 
@@ -28,6 +29,7 @@ use connect::{Connector, Dialer};
 use proxy::Route;
 
 pub use fetch::{DOCUMENT_BYTES_MAX, Fetch};
+pub use host::{host_name, is_direct_host};
 pub use proxy::Proxies;
 pub(crate) use url::redacted;
 

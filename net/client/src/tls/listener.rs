@@ -27,6 +27,8 @@ pub struct ListenerTls {
     wanted: Mutex<Option<StoreTexts>>,
     /// Held while a change is applied, so that an older one cannot finish last.
     exchanging: Mutex<()>,
+    /// The application protocols that it offers.
+    alpn: Vec<Vec<u8>>,
 }
 
 /// The stores of a listener, ready for use.
@@ -48,8 +50,15 @@ impl ListenerTls {
             said: Said::default(),
             wanted: Mutex::default(),
             exchanging: Mutex::default(),
+            alpn: Vec::new(),
             now: RwLock::new(Arc::new(Opened::open(settings)?)),
         })
+    }
+
+    /// Offers these application protocols to clients, the preferred one first (RFC 7301).
+    #[must_use]
+    pub fn with_alpn(self, protocols: &[&str]) -> Self {
+        Self { alpn: protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect(), ..self }
     }
 
     /// Notes a change that was validated, and that the controller has stored. [`exchange`](Self::exchange) applies it.
@@ -130,7 +139,10 @@ impl ListenerTls {
         places: &Places,
         (client, listener): (&str, &str),
     ) -> Option<(Secured<P::Stream>, Option<Str>)> {
-        let config = self.now().accepts.clone()?;
+        let mut config = self.now().accepts.clone()?;
+        if !self.alpn.is_empty() {
+            Arc::make_mut(&mut config).alpn_protocols.clone_from(&self.alpn);
+        }
         let session = match rustls::ServerConnection::new(config) {
             Ok(session) => session.into(),
             Err(error) => {
