@@ -5,11 +5,11 @@ use std::io;
 
 use bytes::Bytes;
 use klamm_client::frames;
+use klamm_net_client::writing::write_all;
 use klamm_wire::frame::{self, RequestHeader};
 use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, Str};
 
-use crate::connection::write_all;
 use crate::frames::FrameReader;
 use crate::platform::Platform;
 

@@ -6,9 +6,8 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::io::{self, IoSlice};
+use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use klamm_core::edge::{
@@ -17,7 +16,7 @@ use klamm_core::edge::{
 use klamm_core::time::Timestamp;
 use klamm_wire::messages::Request;
 use klamm_wire::{ApiKey, Str};
-use tokio::io::{AsyncWrite, AsyncWriteExt as _};
+use tokio::io::AsyncWriteExt as _;
 use tokio::sync::{Semaphore, mpsc};
 
 use crate::frames::{Begun, FrameReader, SizeError};
@@ -25,7 +24,7 @@ use crate::limits::Limits;
 use crate::memory::Memory;
 use crate::platform::Platform;
 use crate::pump::{Arrival, Outgoing};
-use crate::replies::{Replies, skip};
+use crate::replies::Replies;
 use crate::said::Said;
 use crate::tls::Secured;
 
@@ -405,55 +404,5 @@ impl<P: Platform> Connection<P> {
             }
         }
         Ok(())
-    }
-}
-
-/// Chunks written with one call.
-const CHUNKS_AT_ONCE: usize = 64;
-
-/// Writes as much as the stream takes at once, drops it from `chunks`, and says how many bytes that were. Losing the future
-/// loses nothing.
-pub(crate) async fn write_some(
-    stream: &mut (impl AsyncWrite + Unpin),
-    chunks: &mut VecDeque<Bytes>,
-) -> io::Result<usize> {
-    let slices: Vec<IoSlice<'_>> =
-        chunks.iter().take(CHUNKS_AT_ONCE).map(|chunk| IoSlice::new(chunk)).collect();
-    let written = stream.write_vectored(&slices).await?;
-    if written == 0 {
-        return Err(io::ErrorKind::WriteZero.into());
-    }
-    skip(chunks, written);
-    Ok(written)
-}
-
-/// Writes chunks back to back.
-pub(crate) async fn write_all(
-    stream: &mut (impl AsyncWrite + Unpin),
-    chunks: impl IntoIterator<Item = Bytes>,
-) -> io::Result<()> {
-    let mut chunks: VecDeque<Bytes> = chunks.into_iter().filter(|chunk| !chunk.is_empty()).collect();
-    while !chunks.is_empty() {
-        write_some(stream, &mut chunks).await?;
-    }
-    Ok(())
-}
-
-/// How long the last bytes may take on a connection that nobody needs any more.
-const LAST_WORDS: Duration = Duration::from_secs(5);
-
-/// Writes what is left before a connection is let go. Gives up on an end that takes nothing: it may never do again, and
-/// nobody would notice that the connection is still there.
-pub(crate) async fn write_last(
-    platform: &impl Platform,
-    stream: &mut (impl AsyncWrite + Unpin),
-    chunks: VecDeque<Bytes>,
-) {
-    let patience = platform.now().monotonic.after(LAST_WORDS);
-    tokio::select! {
-        biased;
-        // Whether it worked is of no interest to anybody.
-        _ = write_all(stream, chunks) => {}
-        () = platform.sleep_until(patience) => {}
     }
 }

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use klamm_core::edge::{self, Address, Channel, Input, PeerRequest};
+use klamm_net_client::writing::{write_last, write_some};
 use klamm_wire::frame::RequestHeader;
 use tokio::sync::mpsc;
 
-use crate::connection::{write_last, write_some};
 use crate::frames::FrameReader;
 use crate::logins::Logins;
 use crate::metrics::Meters;

@@ -8,10 +8,10 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 
-use bytes::{Buf as _, Bytes};
+use bytes::Bytes;
 use klamm_core::edge::{self, Reply};
+use klamm_net_client::writing::write_some;
 
-use crate::connection::write_some;
 use crate::platform::Platform;
 use crate::tls::Secured;
 
@@ -130,17 +130,6 @@ impl Place {
         let count = self.file.read_at(&mut part, self.position)?;
         part.truncate(count);
         if count == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(part.into()) }
-    }
-}
-
-/// Drops so many bytes, and what is empty then.
-pub(crate) fn skip(chunks: &mut VecDeque<Bytes>, mut bytes: usize) {
-    while let Some(first) = chunks.front_mut() {
-        if bytes < first.len() {
-            return first.advance(bytes);
-        }
-        bytes -= first.len();
-        chunks.pop_front();
     }
 }
 
