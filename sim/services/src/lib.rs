@@ -1,0 +1,30 @@
+//! The workloads of `klamm sim campaign --workload NAME`. Each has one file or folder, and one entry in [`all`].
+//!
+//! `docs/simulate/applications.md` says how to add one.
+
+#![forbid(unsafe_code)]
+
+mod admin;
+mod copier;
+mod groups;
+mod members;
+mod ownership;
+mod reader;
+mod shares;
+mod support;
+
+use std::sync::Arc;
+
+use klamm_sim::workload::Workload;
+
+/// All workloads.
+pub fn all() -> Vec<Arc<dyn Workload>> {
+    vec![
+        Arc::new(groups::Groups),
+        Arc::new(members::Members),
+        Arc::new(reader::Readers),
+        Arc::new(admin::Admins),
+        Arc::new(shares::Shares),
+        Arc::new(copier::Copier),
+    ]
+}
