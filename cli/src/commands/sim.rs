@@ -10,6 +10,7 @@ mod shrink;
 pub(super) mod strikes;
 pub(super) mod travel;
 mod unnamed;
+mod workloads;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -77,9 +78,12 @@ enum SimCommand {
 /// What single runs and campaigns have in common.
 #[derive(Clone, Debug, Args)]
 struct HowToRun {
-    /// Inject this bug into the broker (see `klamm bugs`)
-    #[arg(long, visible_alias = "bug", value_name = "NAME", value_parser = flaw)]
-    flaw: Option<Flaw>,
+    /// Run these services and their checks next to the brokers (see `klamm sim campaign --help`)
+    #[arg(long, value_name = "NAME", value_parser = workloads::workload)]
+    workload: Option<String>,
+    /// Inject this bug into the broker (see `klamm bugs`), or into the workload
+    #[arg(long, visible_alias = "bug", value_name = "NAME", value_parser = workloads::bug)]
+    flaw: Option<&'static str>,
     /// Cluster size: one machine, many, any (chosen by the seed), small (with a light workload), or damaged (many, with
     /// disk corruption)
     #[arg(long, value_name = "one|many|any|small|damaged", default_value = "any", value_parser = size)]
@@ -214,21 +218,44 @@ fn names() -> String {
     let list = |names: Vec<&str>| names.join(", ");
     let faults = list(faults::TABLE.iter().map(|kind| kind.name).collect());
     let flaws = list(Flaw::ALL.iter().map(|flaw| flaw.slug()).collect());
-    format!("Faults: {faults}\n\nBugs (--flaw): {flaws}")
+    format!("Faults: {faults}\n\nBugs (--flaw): {flaws}\n\n{}", workloads::help())
 }
 
 impl HowToRun {
+    /// Rejects options that do not fit together. Call it before [`Self::options`].
+    fn check(&self) -> Outcome {
+        let invalid = |why: String| Failure::new(Exit::Usage, "invalid simulator options", why);
+        let workload = self.workload.as_deref();
+        if let Some(why) = self.flaw.and_then(|bug| workloads::mismatch(workload, bug)) {
+            return Err(invalid(why));
+        }
+        if workload.is_some() && self.machines == Size::Damaged {
+            let why = "workloads do not run on damaged disks, which may lose acknowledged records";
+            return Err(invalid(why.to_owned()).next("use --machines many"));
+        }
+        let is_for_processes =
+            |name: &&String| faults::find(name).is_some_and(|it| faults::TABLE[it].is_for_processes());
+        match self.only.iter().find(is_for_processes).filter(|_| workload.is_none()) {
+            Some(name) => {
+                Err(invalid(format!("{name} applies only to the processes of a workload"))
+                    .next("add --workload"))
+            }
+            None => Ok(()),
+        }
+    }
+
     fn options(&self, trace: Option<Detail>) -> Options {
         let mut without = self.left_out();
         without.extend(self.no_audit_power_loss.then(|| AUDIT_POWER_LOSS.to_owned()));
-        Options {
-            flaw: self.flaw,
+        let mut options = Options {
             size: self.machines,
             trace,
             without,
             wanted: self.strikes.wanted(),
             ..Options::default()
-        }
+        };
+        options.select(self.workload.as_deref(), self.flaw).expect("the options were checked");
+        options
     }
 
     /// The faults that do not strike.
@@ -239,7 +266,8 @@ impl HowToRun {
         if self.only.is_empty() {
             return self.without.iter().filter(|name| !is_wanted(name)).cloned().collect();
         }
-        let others = faults::TABLE.iter().map(|kind| kind.name.to_owned());
+        let kinds = faults::TABLE.iter().filter(|kind| self.workload.is_some() || !kind.is_for_processes());
+        let others = kinds.map(|kind| kind.name.to_owned());
         others.filter(|name| !self.only.contains(name) && !is_wanted(name)).collect()
     }
 
@@ -255,6 +283,7 @@ impl Sim {
     /// # Errors
     /// A broken promise, or a file that cannot be read or written.
     pub fn run(self, context: &Context) -> Outcome {
+        klamm_sim_services::all().into_iter().for_each(klamm_sim::workload::register);
         match self.command {
             Some(SimCommand::Run(run)) => run.run(context),
             Some(SimCommand::Campaign(campaign)) => campaign.run(context),
@@ -264,6 +293,7 @@ impl Sim {
             Some(SimCommand::Shrink(shrink)) => shrink.run(context),
             Some(SimCommand::Replay(replay)) => replay.run(context),
             Some(SimCommand::Plan(plan)) => {
+                plan.how.check()?;
                 plan.run(context);
                 Ok(())
             }
@@ -278,7 +308,7 @@ impl Plan {
         let plan = options.plan(self.seed);
         strikes::warn(&options, &plan);
         if !context.is_json() {
-            return print_text(&plan.to_string());
+            return print_text(&options.describe(self.seed));
         }
         let machine = |machine: &MachinePlan| {
             let Config { node_id, roles, .. } = &machine.config;
@@ -294,13 +324,14 @@ impl Plan {
             "machines": plan.machines.iter().map(machine).collect::<Value>(),
             "faults": plan.faults.iter().map(fault).collect::<Value>(),
             "strikes": plan.wanted.iter().map(ToString::to_string).collect::<Value>(),
-            "description": plan.to_string(),
+            "description": options.describe(self.seed),
         }));
     }
 }
 
 impl Run {
     fn run(&self, context: &Context) -> Outcome {
+        self.how.check()?;
         let options = self.how.options(self.trace);
         if !options.wanted.is_empty() {
             strikes::warn(&options, &options.plan(self.seed));
@@ -372,6 +403,7 @@ impl Replay {
 
 impl Campaign {
     fn run(&self, context: &Context) -> Outcome {
+        self.how.check()?;
         let shard = self.shard.unwrap_or_default();
         let options = CampaignOptions {
             first_seed: self.first_seed,

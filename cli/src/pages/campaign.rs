@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use klamm_reports::Again;
 use klamm_reports::campaign::{Campaign, Failure, Fault, Point, Shrunk as Smaller};
 use klamm_sim::coverage;
-use klamm_sim::faults::TABLE;
 use klamm_sim::report::Report;
 use klamm_sim::shrink::{Shrunk, token};
 
@@ -25,7 +24,8 @@ pub(crate) fn page(report: &Report<'_>, extras: &Extras) -> String {
     let summary = report.summary;
     let strikes = |place: usize| summary.strikes.get(place).copied().unwrap_or(0);
     let met = |place: usize| {
-        (0..place).map(|before| summary.pairs.get(&(before, place)).copied().unwrap_or(0)).collect()
+        let earlier = report.options.run.fault_kinds().take_while(|(before, _)| *before < place);
+        earlier.map(|(before, _)| summary.pairs.get(&(before, place)).copied().unwrap_or(0)).collect()
     };
     let fault = |(place, kind): (usize, &klamm_sim::faults::FaultKind)| Fault {
         name: kind.name.to_owned(),
@@ -57,7 +57,7 @@ pub(crate) fn page(report: &Report<'_>, extras: &Extras) -> String {
         again: vec![Again { purpose: "Repeat the campaign".to_owned(), line: report.campaign_line() }],
         failures: failures.collect(),
         failovers: report.failover_table(),
-        faults: TABLE.iter().enumerate().map(fault).collect(),
+        faults: report.options.run.fault_kinds().map(fault).collect(),
         points: coverage::Point::ALL.iter().map(point).collect(),
         events: summary.rows.values().map(|row| row.events).collect(),
     };

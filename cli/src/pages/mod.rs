@@ -18,9 +18,9 @@ use klamm_sim::faults::{Decision, TABLE};
 /// A broken promise, without what led to it.
 fn finding(violation: &Violation) -> Finding {
     Finding {
-        code: violation.check.code().to_owned(),
-        meaning: violation.check.meaning().to_owned(),
-        sentence: format!("{}: {} (detected at {})", violation.object, violation.sentence, violation.time),
+        code: violation.code().to_owned(),
+        meaning: klamm_sim::workload::meaning(violation).to_owned(),
+        sentence: format!("{}: {} (detected at {})", violation.subject(), violation.sentence, violation.time),
         steps: Vec::new(),
     }
 }

@@ -53,7 +53,7 @@ pub(crate) fn page(subject: Subject, outcome: &Outcome) -> String {
     explanation.losses = losses.collect();
     explanation.synced = replicas::synced(film);
     explanation.start_up = strikes.first().map_or(Nanos::MAX, |first| first.time).min(outcome.start_up.0.0);
-    let check = outcome.failure.as_ref().map(|failure| format!(" Failed check: {}.", failure.check));
+    let check = outcome.failure.as_ref().map(|failure| format!(" Failed check: {}.", failure.code()));
     let run = Run {
         title: explained.headline,
         holds: outcome.failure.is_none(),

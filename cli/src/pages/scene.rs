@@ -40,7 +40,7 @@ pub(super) fn of(trace: &Trace, film: &Film) -> Scene {
     happenings.extend(isr_changes(film));
     // What a node has done stands before what was sent at the same moment.
     happenings.sort_by_key(|happening| happening.time);
-    Scene { hosts: hosts(film), happenings }
+    Scene { hosts: hosts(trace, film), happenings }
 }
 
 /// Changes of the ISR of the partition in focus. No node reports a shrinking ISR, so they are taken from the samples.
@@ -54,7 +54,7 @@ fn isr_changes(film: &Film) -> Vec<Happening> {
     changes.map(happening).collect()
 }
 
-fn hosts(film: &Film) -> Vec<Host> {
+fn hosts(trace: &Trace, film: &Film) -> Vec<Host> {
     let life = |life: film::Life| match life {
         film::Life::Down => Life::Down,
         film::Life::Loading => Life::Loading,
@@ -71,13 +71,28 @@ fn hosts(film: &Film) -> Vec<Host> {
             .map(|(time, _, what)| (time.0, life(*what)))
             .collect(),
     });
-    let clients = film.clients.iter().map(|name| Host {
-        name: name.clone(),
-        role: "client".to_owned(),
-        is_node: false,
-        lives: vec![(0, Life::Serving)],
+    let clients = film.clients.iter().map(|name| match process_lives(trace, name) {
+        lives if lives.is_empty() => Host {
+            name: name.clone(),
+            role: "client".to_owned(),
+            is_node: false,
+            lives: vec![(0, Life::Serving)],
+        },
+        lives => Host { name: name.clone(), role: "process".to_owned(), is_node: false, lives },
     });
     machines.chain(clients).collect()
+}
+
+/// When a process of the workload has started and ended. Empty for any other client.
+fn process_lives(trace: &Trace, name: &str) -> Vec<(u64, Life)> {
+    let prefix = format!(">> {name} ");
+    let life = |line: &Line| match line.text.strip_prefix(&prefix)? {
+        "starts" => Some((line.time.0, Life::Serving)),
+        text => {
+            (text.starts_with("is killed") || text.starts_with("halts")).then_some((line.time.0, Life::Down))
+        }
+    };
+    trace.lines().filter_map(life).collect()
 }
 
 impl Weights<'_> {
@@ -129,10 +144,23 @@ impl Weights<'_> {
         let time = line.time.0;
         let early = |weight: u32, before: u32| if time < self.since { before } else { weight };
         let (what, text, weight) = match (line.node, &line.state) {
+            (None, _) if line.text.starts_with(">> ") => {
+                let (name, text) = line.text[3..].split_once(' ')?;
+                let client = self.film.clients.iter().rposition(|client| client == name)?;
+                let is_judged = self.film.violations.first().is_none_or(|it| it.is_of_workload());
+                let weight = if is_about_life(text) {
+                    82
+                } else if is_judged {
+                    75
+                } else {
+                    10
+                };
+                (What::Change(self.film.machines.len() + client), text.to_owned(), weight)
+            }
             (None, _) => {
                 let (marker, text) = line.text.split_once(' ')?;
-                // What became of records is told below the picture.
-                if marker == "==" {
+                // What became of records is told below the picture, and other clusters are in the trace.
+                if marker == "==" || marker == "++" {
                     return None;
                 }
                 let (what, weight) = match marker {

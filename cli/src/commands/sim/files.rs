@@ -25,7 +25,7 @@ pub(super) fn save_page(
     subject: Subject,
 ) -> Outcome {
     let mut subject = subject;
-    subject.notes.push(("Configuration and workload of the seed".to_owned(), options.plan(seed).to_string()));
+    subject.notes.push(("Configuration and workload of the seed".to_owned(), options.describe(seed)));
     let outcome = run(seed, &Options { trace: Some(Detail::Film), ..options.clone() });
     save(&directory.join(format!("{name}.html")), &page(subject, &outcome))
 }

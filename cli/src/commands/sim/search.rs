@@ -48,6 +48,7 @@ fn goal(name: &str) -> Result<Goal, String> {
 
 impl SearchCommand {
     pub(super) fn run(&self, context: &Context) -> Outcome {
+        self.how.check()?;
         let options = SearchOptions {
             goal: self.near,
             first_seed: self.first_seed,

@@ -35,6 +35,7 @@ pub(super) struct ShrinkCommand {
 
 impl ShrinkCommand {
     pub(super) fn run(&self, context: &Context) -> Outcome {
+        self.how.check()?;
         let budget = Budget { seconds: self.budget, jobs: jobs(self.jobs), interrupted: &interruption() };
         let shrunk = shrink_within(self.seed, &self.how.options(None), &budget, context);
         let Some((shrunk, seconds)) = shrunk else {

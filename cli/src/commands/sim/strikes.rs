@@ -39,7 +39,7 @@ impl Strikes {
 
 /// Says which of them cannot strike in a run.
 pub(super) fn warn(options: &Options, plan: &Plan) {
-    for wanted in &options.wanted {
+    for wanted in options.wanted.iter().filter(|wanted| !plan.wanted.contains(wanted)) {
         if let Err(why) = wanted.fits(plan.machines.len(), plan.mix) {
             say(&format!("{} is not injected: {why}", wanted.kind().name));
         }

@@ -51,9 +51,16 @@ pub(super) fn faults(run: Filmed<'_>, from: Nanos, to: Nanos) -> Vec<Step> {
 pub(super) fn before(run: Filmed<'_>, violation: &Violation) -> Vec<Step> {
     let (mut actions, mut changes): (Vec<Step>, Vec<Step>) = Default::default();
     let focus = run.film.focus.as_ref().map(|(partition, _)| partition.to_string());
+    let is_about_workload = violation.is_of_workload() || violation.object.starts_with("process ");
     for line in run.trace.lines().filter(|line| line.time <= violation.time) {
         let time = line.time.0;
         let Some(node) = line.node else {
+            changes.extend(
+                line.text
+                    .strip_prefix(">> ")
+                    .filter(|_| is_about_workload)
+                    .map(|text| (time, format!("{text}."))),
+            );
             actions.extend(action(line).map(|text| (time, text)));
             continue;
         };
@@ -70,7 +77,7 @@ pub(super) fn before(run: Filmed<'_>, violation: &Violation) -> Vec<Step> {
         }
     }
     let mut steps = last(actions, ACTIONS_MAX);
-    steps.extend(last(changes, CHANGES_MAX));
+    steps.extend(last(changes, if is_about_workload { 2 * CHANGES_MAX } else { CHANGES_MAX }));
     steps.sort_by_key(|(time, _)| *time);
     steps
 }

@@ -129,15 +129,16 @@ fn of_violation(run: Filmed<'_>, violation: &Violation) -> Explained {
     }
     // The last step adds what the headline does not say.
     let result = match explained.headline == statement(violation) {
-        true => violation.check.meaning(),
+        true => klamm_sim::workload::meaning(violation),
         false => violation.sentence.split("; ").next().unwrap_or_default(),
     };
-    explained.steps.push((time, format!("Check {} failed: {result}.", violation.check)));
+    explained.steps.push((time, format!("Check {} failed: {result}.", violation.code())));
     explained
 }
 
 /// A violation as a headline. Its sentence either continues its object, or is about it.
-fn statement(Violation { check, object, sentence, .. }: &Violation) -> String {
+fn statement(violation: &Violation) -> String {
+    let (Violation { check, sentence, .. }, object) = (violation, violation.subject());
     let continues =
         ["was ", "is ", "has ", "authenticated ", "refuses "].iter().any(|verb| sentence.starts_with(verb));
     let is_record =
