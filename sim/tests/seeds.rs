@@ -123,6 +123,11 @@ const MENDED: &[(u64, &str)] = &[
     (4_014_242, "a member was told that a deleted record is done, and the next leader still had it"),
     (4_017_467, "a group had lost the record of its epoch, and counted anew below its assignment"),
     (4_019_177, "a reassignment was waited for whose only replica that stays was cut off"),
+    (
+        453,
+        "a verification waited behind a request to a broker that was no longer the transaction coordinator",
+    ),
+    (621_000_000_326, "the same with a producer of transaction version 2"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

@@ -46,6 +46,8 @@ impl Node {
             MetadataRecord::PartitionChange(change) => {
                 let id = TopicIdPartition { topic_id: change.topic_id, partition: change.partition_id };
                 self.apply_partition_change(now, fx, id);
+                // Verifications may wait behind a request to a broker that is no longer their transaction coordinator.
+                self.agenda.send(Sender::Verification);
             }
             MetadataRecord::ClearElr(cleared) => {
                 // It changes partitions like any other record: their leaders could propose nothing after it.
