@@ -96,7 +96,8 @@ impl Files for Memory {
     }
 
     fn list(&self, _: &Path) -> io::Result<Vec<DirEntry>> {
-        unreachable!("nobody here asks for it")
+        // The journal looks for files of an earlier process.
+        Ok(Vec::new())
     }
 
     fn create_dir(&self, _: &Path) -> io::Result<()> {
@@ -112,7 +113,7 @@ impl Files for Memory {
     }
 
     fn sync_dir(&self, _: &Path) -> io::Result<()> {
-        unreachable!("nobody here asks for it")
+        Ok(())
     }
 }
 
