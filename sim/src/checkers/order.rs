@@ -5,7 +5,7 @@ use klamm_core::sorted::SortedMap;
 use super::{Check, Violation};
 use crate::clients::auditor::Audit;
 use crate::ledger::{Ledger, Level};
-use crate::waivers::{ABANDONED_BATCH, LOST_PRODUCER_STATE, Scope, Subject};
+use crate::waivers::{LOST_PRODUCER_STATE, Scope, Subject};
 
 /// Looks for a record behind a later one. Of producers without idempotence only what they were told counts, because a request
 /// that was given up may be executed after its repetition: see [`check_promises`].
@@ -39,10 +39,8 @@ pub fn check(ledger: &Ledger, audit: &Audit, found: &mut Vec<Violation>) {
                     "is in {name} at offset {offset}, after the producer's later record number {number} at offset {earlier}"
                 );
                 let violation = Violation::new(Check::Ord, audit.time, id.to_string(), sentence);
-                let subject = Subject::of(Scope::partition(name).offset(earlier))
-                    .waivable_by(&LOST_PRODUCER_STATE)
-                    .and(Scope::record(*id))
-                    .waivable_by(&ABANDONED_BATCH);
+                let subject =
+                    Subject::of(Scope::partition(name).offset(earlier)).waivable_by(&LOST_PRODUCER_STATE);
                 if let Some(violation) = ledger.unless_waived(violation, &subject) {
                     return found.push(violation);
                 }

@@ -10,7 +10,7 @@ use super::{Check, Violation};
 use crate::clock::Time;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
-use crate::waivers::{DEPOSED_LEADER, LOST_DELIVERIES, LOST_SHARE_STATE, Scope, Subject};
+use crate::waivers::{DEPOSED_LEADER, LOST_SHARE_STATE, Scope, Subject};
 
 /// A member's connection to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,8 +51,6 @@ pub struct ShareFacts {
     given: SortedMap<i64, i16>,
     holders: SortedMap<i64, Holder>,
     suspicions: Vec<Suspicion>,
-    /// Answers with records that nobody has heard.
-    lost_answers: u32,
     /// The highest start offset that was told.
     start: i64,
 }
@@ -174,15 +172,9 @@ pub(crate) fn done(
     facts.done.extend(offsets.iter().map(|offset| (*offset, now)));
 }
 
-/// An answer that may have had records is lost.
-pub(crate) fn lost(ledger: &mut Ledger, group: &Str, partition: PartitionId) {
-    ledger.shares.entry((group.clone(), partition)).or_default().lost_answers += 1;
-}
-
 /// In the end, when everything is healed: the group has nothing left to do in a partition and stands at `start`. Every
 /// record that was promised from where it has begun was somebody's.
 pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: PartitionId, start: i64) {
-    let limit = u32::from(ledger.share_deliveries_max.unsigned_abs());
     let facts = ledger.shares.entry((group.clone(), partition)).or_default();
     let before = facts.start;
     facts.start = start.max(before);
@@ -208,7 +200,7 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
     if let Some(offset) = missing.map(|(offset, _)| *offset).next() {
         let object = object(ledger, group, partition, offset);
         let sentence = format!("the group's start offset is {start}, but this record was never delivered");
-        let subject = subject(ledger, partition).granted_if(facts.lost_answers >= limit, &LOST_DELIVERIES);
+        let subject = subject(ledger, partition);
         ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
     }
 }

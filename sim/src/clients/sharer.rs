@@ -51,8 +51,8 @@ enum Purpose {
     Settings,
     Heartbeat,
     Leave,
-    /// What was decided with it, when it was sent, and what it asks for.
-    Fetch(Decided, Time, SortedSet<PartitionId>),
+    /// What was decided with it, and when it was sent.
+    Fetch(Decided, Time),
     Acknowledge(Decided, Time),
     Describe,
 }
@@ -327,7 +327,7 @@ impl Sharer {
             forgotten_topics_data,
             ..ShareFetchRequest::default()
         };
-        self.cluster.send(now, node, 2, request, Purpose::Fetch(decided, now, wanted), fx);
+        self.cluster.send(now, node, 2, request, Purpose::Fetch(decided, now), fx);
     }
 
     /// As another process would: what it holds is its group's business.
@@ -376,7 +376,7 @@ impl Sharer {
                 self.busy = false;
                 self.on_described(now, &answer, ledger);
             }
-            (Purpose::Fetch(decided, sent, _), Response::ShareFetch(answer)) => {
+            (Purpose::Fetch(decided, sent), Response::ShareFetch(answer)) => {
                 self.on_fetched(now, node, (&decided, sent), &answer, stamp, ledger);
             }
             (Purpose::Acknowledge(decided, sent), Response::ShareAcknowledge(answer)) => {
@@ -591,12 +591,7 @@ impl Sharer {
                 self.in_doubt.extend(released.map(|(partition, offset, _)| (*partition, *offset)));
             }
             match purpose {
-                Purpose::Fetch(_, _, partitions) => {
-                    for partition in partitions {
-                        shares::lost(ledger, &self.group, *partition);
-                    }
-                }
-                Purpose::Acknowledge(..) => {}
+                Purpose::Fetch(..) | Purpose::Acknowledge(..) => {}
                 Purpose::Leave => {
                     self.busy = false;
                     self.begin_anew(now);

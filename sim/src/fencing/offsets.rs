@@ -21,7 +21,7 @@ use crate::checkers::{Check, Violation};
 use crate::coverage::Point;
 use crate::ledger::Ledger;
 use crate::network::NodeId;
-use crate::waivers::{DELETED_TRANSACTION, MISSED_DELETION, OFFSETS_AFTER_LOSS, Scope, Subject};
+use crate::waivers::{MISSED_DELETION, OFFSETS_AFTER_LOSS, Scope, Subject};
 
 /// The timestamp that asks ListOffsets for the latest offset.
 pub(crate) const LATEST: i64 = -1;
@@ -62,8 +62,6 @@ struct Received {
     own: [Option<Mark>; 3],
     /// What binds later leaders.
     lasting: [Option<Mark>; 3],
-    /// The highest log start offset of any replica.
-    deleted_end: Offset,
     /// Followers whose replica has records of the last confirmed deletion.
     behind: Vec<NodeId>,
     /// One of them has led since.
@@ -100,7 +98,6 @@ impl Offsets {
         {
             received.behind.push(node);
         }
-        received.deleted_end = received.deleted_end.max(start);
     }
 
     /// Returns whether the new leader starts below a high watermark that clients have received.
@@ -290,11 +287,7 @@ impl Received {
             .is_some_and(|truth| truth.lost_in > before.term.epoch || truth.was_given_up(before.term.epoch));
         let subject = Subject::of(Scope::partition(&name))
             .granted_if(is_later && has_lost, &OFFSETS_AFTER_LOSS)
-            .granted_if(is_later && kind == Kind::LogStart && self.has_missed_deletion, &MISSED_DELETION)
-            .granted_if(
-                is_later && kind == Kind::LastStable && after.offset <= self.deleted_end,
-                &DELETED_TRANSACTION,
-            );
+            .granted_if(is_later && kind == Kind::LogStart && self.has_missed_deletion, &MISSED_DELETION);
         sending.ledger.raise(Violation::new(Check::Mon, view.now, name.to_string(), sentence), &subject);
     }
 }

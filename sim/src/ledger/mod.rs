@@ -32,7 +32,7 @@ use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 use crate::network::{NodeId, Stamp};
 use crate::replicas::{Terms, Timeline};
-use crate::waivers::{ABANDONED_BATCH, Grants, MISDIRECTED_WRITE, Scope, Subject};
+use crate::waivers::{Grants, MISDIRECTED_WRITE, Scope, Subject};
 
 pub use counts::{LostRecords, RecordCounts};
 pub use excuse::{Excuse, Tally};
@@ -422,7 +422,6 @@ impl Ledger {
     /// A producer goes on under another id and does not ask any more what became of a record.
     pub(crate) fn given_up(&mut self, id: RecordId) {
         self.entry(id).is_given_up = true;
-        self.grant(&ABANDONED_BATCH, Scope::record(id), self.expiry.now..);
     }
 
     /// Where a record of an idempotent producer was before, that is at `offset` now: whoever has read it there, reads it again.

@@ -232,10 +232,7 @@ impl Replicas {
             LogOp::Append { end } => log.written_end = log.written_end.max((*end).min(log.end)),
             LogOp::Sync { end } => log.synced_end = log.synced_end.max((*end).min(log.end)),
             LogOp::Close => log.synced_end = log.end,
-            LogOp::Replace { .. } => {
-                log.is_replaced = false;
-                truth.replacements += 1;
-            }
+            LogOp::Replace { .. } => log.is_replaced = false,
             _ => {}
         }
     }

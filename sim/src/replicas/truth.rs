@@ -97,8 +97,6 @@ pub(crate) struct Truth {
     logs: Vec<Option<ReplicaLog>>,
     /// Nodes whose replica was deleted, and up to where they held it. A leader counts them until it hears that they are none any more.
     released: SortedMap<NodeId, Offset>,
-    /// How often compaction has begun or ended to replace segments, on any replica.
-    pub(crate) replacements: u64,
     /// Whose replicas count for what is committed; all, if `None`.
     pub(crate) electorate: Option<Electorate>,
 }
@@ -122,7 +120,6 @@ impl Truth {
             fallen: SortedMap::new(),
             logs: Vec::new(),
             released: SortedMap::new(),
-            replacements: 0,
             electorate: None,
         }
     }
@@ -190,7 +187,6 @@ impl Truth {
     /// A replica is compacted up to `end`: from now on others may have batches there that it has not, or more in them.
     pub(super) fn on_compacted(&mut self, end: Offset) {
         self.compacted_end = self.compacted_end.max(end);
-        self.replacements += 1;
     }
 
     /// A follower was told who leads.

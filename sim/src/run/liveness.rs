@@ -18,9 +18,8 @@ use crate::faults::Rest;
 use crate::ledger::PartitionId;
 use crate::network::NodeId;
 use crate::random::Stream;
-use crate::replicas::Replicas;
 use crate::swarm::Plan;
-use crate::waivers::{CHANGED_VOTERS, LOST_QUORUM, Scope, Subject};
+use crate::waivers::Scope;
 use crate::world::{Machine, World};
 
 /// How often it is looked whether replicas agree.
@@ -50,24 +49,11 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
         },
     );
     let served = served.and_then(|()| serve(world, plan, &core));
-    match served {
-        Err(violation)
-            if world
-                .ledger
-                .waive(violation.check, violation.time, &core_subject(&world.replicas, &core))
-                .is_some() =>
-        {
-            world.hit(Point::CoreOvertaken);
-            Ok(())
-        }
-        served => served,
+    // For the report: an earlier request may have changed the voters since these nodes were chosen.
+    if served.is_err() && world.replicas.voters_without(|node| core.contains(&node)).is_some() {
+        world.hit(Point::CoreOvertaken);
     }
-}
-
-/// The subject of a violation by the healed nodes. An earlier request may have changed the voters since they were chosen.
-pub(crate) fn core_subject(replicas: &Replicas, core: &[NodeId]) -> Subject {
-    let is_overtaken = replicas.voters_without(|node| core.contains(&node)).is_some();
-    Subject::default().granted_if(is_overtaken, &CHANGED_VOTERS)
+    served
 }
 
 /// A majority of the voters, at least one broker, and whoever else is drawn. Where the voters change, it is a majority of
@@ -273,11 +259,6 @@ fn demand_client(world: &mut World, what: &str, client: usize) -> Result<(), Vio
         |world| world.clients().nth(client).is_some_and(|client| client.is_done()),
         |world| world.clients().nth(client).map(|client| client.describe()).unwrap_or_default(),
     )
-}
-
-/// The subject of a violation by the healed cluster. An operator may have replaced the disks of too many voters.
-pub(crate) fn quorum_subject(replicas: &Replicas) -> Subject {
-    Subject::default().granted_if(replicas.voters_without(|_| true).is_some(), &LOST_QUORUM)
 }
 
 /// Voters are found where the others look for them.

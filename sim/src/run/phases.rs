@@ -15,7 +15,6 @@ use crate::ledger::PartitionId;
 use crate::network::NodeId;
 use crate::replicas::ReplicaLog;
 use crate::swarm::Plan;
-use crate::waivers::{SLOW_READER, Subject};
 use crate::world::World;
 
 /// What a share group may take longer for each record that it has to decide on: a decision is a replicated write, and there may be
@@ -86,18 +85,11 @@ pub(crate) fn finish(
 ) -> Result<Option<Audit>, Violation> {
     world.heal();
     let rested = liveness::decide(world, seed, brokers).and_then(|()| come_to_rest(world));
-    match rested {
-        Err(violation)
-            if world
-                .ledger
-                .waive(violation.check, violation.time, &liveness::quorum_subject(&world.replicas))
-                .is_some() =>
-        {
-            world.hit(Point::QuorumLost);
-            return Ok(None);
-        }
-        result => result?,
+    // For the report: an operator may have replaced the disks of too many voters.
+    if rested.is_err() && world.replicas.voters_without(|_| true).is_some() {
+        world.hit(Point::QuorumLost);
     }
+    rested?;
     let audit = read_back(world, (seed, 0), brokers)?;
     judge_copies(world)?;
     figures::check(world, &audit)?;
@@ -249,33 +241,9 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
 }
 
 /// Reads everything back, and holds it against what was promised.
-///
-/// An audit takes time. If a partition is compacted meanwhile, it may read a value and miss the tombstone behind it, as Kafka's
-/// consumers may. A real error of compaction is still there in a second audit, which has no such waiver.
 fn read_back(world: &mut World, name: (u64, u64), brokers: &[NodeId]) -> Result<Audit, Violation> {
-    let before = compactions(world);
-    let first = audit(world, name, brokers)?;
-    let Err(violation) = judge(world, &first) else { return Ok(first) };
-    let subject = reading_subject(&violation, &before, &compactions(world));
-    world.ledger.unless_waived(violation, &subject).map_or(Ok(()), Err)?;
-    let second = audit(world, name, brokers)?;
-    judge(world, &second).map(|()| second)
-}
-
-/// For each partition of the workload, by name: how often its segments were replaced, and its leader.
-pub(crate) type Compactions = SortedMap<String, (u64, Option<NodeId>)>;
-
-fn compactions(world: &World) -> Compactions {
-    let workload = world.replicas.partitions().iter().filter(|truth| truth.workload.is_some());
-    workload
-        .map(|truth| (truth.name.to_string(), (truth.replacements, truth.leader().map(|(_, node, _)| node))))
-        .collect()
-}
-
-/// The subject of a violation that an audit has found, whose object starts with the name of its partition.
-pub(crate) fn reading_subject(violation: &Violation, before: &Compactions, after: &Compactions) -> Subject {
-    let name = violation.object.split(' ').next().unwrap_or_default().to_owned();
-    Subject::default().granted_if(before.get(&name) != after.get(&name), &SLOW_READER)
+    let audit = audit(world, name, brokers)?;
+    judge(world, &audit).map(|()| audit)
 }
 
 /// Reads everything back through the protocol.

@@ -3,8 +3,7 @@
 use super::Waiver;
 use crate::checkers::Check;
 
-pub(super) const ALL: &[&Waiver] =
-    &[&HEARTBEAT_WHILE_LOADING, &OFFSETS_AFTER_LOSS, &MISSED_DELETION, &DELETED_TRANSACTION];
+pub(super) const ALL: &[&Waiver] = &[&HEARTBEAT_WHILE_LOADING, &OFFSETS_AFTER_LOSS, &MISSED_DELETION];
 
 /// Granted for the response of a node that is loading groups. Kafka: `GroupCoordinatorService.heartbeat`.
 pub const HEARTBEAT_WHILE_LOADING: Waiver = Waiver {
@@ -26,12 +25,4 @@ pub const MISSED_DELETION: Waiver = Waiver {
     checks: &[Check::Mon],
     contract: "The log start offset can go back below a confirmed deletion if a follower becomes the leader that missed the \
                deletion, or restarted before its own log start offset was durable.",
-};
-
-/// Granted for a last stable offset that is not above the highest log start offset of the partition's replicas.
-pub const DELETED_TRANSACTION: Waiver = Waiver {
-    name: "deleted-open-transaction",
-    checks: &[Check::Mon],
-    contract: "If the first records of an open transaction were deleted, a new leader's last stable offset can go back into the \
-               deleted range.",
 };

@@ -5,18 +5,10 @@ use klamm_wire::messages::{OffsetCommitRequest, WriteTxnMarkersRequest};
 
 use super::{Scope, Waiver};
 use crate::checkers::Check;
-use crate::clients::record::RecordId;
 use crate::clock::Time;
 use crate::ledger::Ledger;
 
-pub(super) const ALL: &[&Waiver] = &[&ABANDONED_BATCH, &LATE_COMMIT, &LATE_MARKER, &LATE_TOPIC_CREATION];
-
-/// Granted for each record that is in flight when its producer takes a new producer id.
-pub const ABANDONED_BATCH: Waiver = Waiver {
-    name: "abandoned-batch",
-    checks: &[Check::Ord],
-    contract: "A batch that is in flight when its producer takes a new producer id can be appended after batches of the new id.",
-};
+pub(super) const ALL: &[&Waiver] = &[&LATE_COMMIT, &LATE_MARKER, &LATE_TOPIC_CREATION];
 
 /// Granted for the moment at which a commit reaches a node after a later one was sent, and for its offset.
 pub const LATE_COMMIT: Waiver = Waiver {
@@ -41,11 +33,6 @@ pub const LATE_TOPIC_CREATION: Waiver = Waiver {
 };
 
 impl Scope {
-    /// One record of the workload.
-    pub(crate) fn record(id: RecordId) -> Self {
-        Self::named(format!("record {id}"))
-    }
-
     /// The committed offsets of a group in a partition.
     pub(crate) fn commits(group: &str, name: &TopicPartition) -> Self {
         Self::named(format!("commits of {group} in {name}"))

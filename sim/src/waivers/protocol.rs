@@ -4,16 +4,7 @@
 use super::Waiver;
 use crate::checkers::Check;
 
-pub(super) const ALL: &[&Waiver] = &[
-    &FORGOTTEN_PRODUCER,
-    &DEPOSED_LEADER,
-    &EXPIRED_OFFSET,
-    &RECREATED_GROUP,
-    &LOST_DELIVERIES,
-    &SLOW_READER,
-    &LOST_QUORUM,
-    &CHANGED_VOTERS,
-];
+pub(super) const ALL: &[&Waiver] = &[&FORGOTTEN_PRODUCER, &DEPOSED_LEADER, &EXPIRED_OFFSET, &RECREATED_GROUP];
 
 /// The cause: the leader's log began after the producer's earlier records.
 pub const FORGOTTEN_PRODUCER: Waiver = Waiver {
@@ -44,34 +35,4 @@ pub const RECREATED_GROUP: Waiver = Waiver {
     name: "recreated-group",
     checks: &[Check::Grp],
     contract: "A group without committed offsets can be deleted when it is empty, and its generations and epochs then start again.",
-};
-
-/// The cause: the group has lost as many responses for the partition as a record may have deliveries.
-pub const LOST_DELIVERIES: Waiver = Waiver {
-    name: "lost-deliveries",
-    checks: &[Check::Shr],
-    contract: "A share group counts a delivery whose response is lost, so a record can reach the delivery limit without reaching \
-               a consumer.",
-};
-
-/// The cause: the partition was compacted, or changed its leader, during the audit. The audit is then repeated without this waiver.
-pub const SLOW_READER: Waiver = Waiver {
-    name: "slow-reader",
-    checks: &[Check::Ret],
-    contract: "A consumer can read a value and miss its tombstone if the partition is compacted, or changes its leader, during the \
-               read.",
-};
-
-/// The cause: the voters that still have their disks are no majority.
-pub const LOST_QUORUM: Waiver = Waiver {
-    name: "lost-quorum",
-    checks: &[Check::Live],
-    contract: "The cluster makes no progress once the voters that still have their disks are no majority.",
-};
-
-/// The cause: the healed nodes are no longer a majority of the voters.
-pub const CHANGED_VOTERS: Waiver = Waiver {
-    name: "changed-voters",
-    checks: &[Check::Live],
-    contract: "The reachable nodes make no progress if a pending change of the voters takes their majority away.",
 };

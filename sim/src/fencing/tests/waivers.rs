@@ -155,16 +155,3 @@ fn only_a_replica_that_missed_a_deletion_brings_its_records_back() {
         assert_eq!(bench.verdict("missed-deletion"), verdict);
     }
 }
-
-#[test]
-fn the_last_stable_offset_goes_back_only_into_deleted_records() {
-    for (offset, verdict) in [(5, (0, 1)), (6, (1, 0))] {
-        let mut bench = Bench::new();
-        bench.elect(0, 1);
-        bench.offsets.on_log_start(0, PARTITION, 5);
-        bench.list(LATEST, 1, 10);
-        bench.elect(1, 2);
-        bench.list(LATEST, 1, offset);
-        assert_eq!(bench.verdict("deleted-open-transaction"), verdict);
-    }
-}

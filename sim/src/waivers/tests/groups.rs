@@ -11,7 +11,7 @@ use crate::checkers::groups::{self, Membership};
 use crate::checkers::transactions::{self, Outcome, Transaction, Transactor};
 use crate::checkers::{commits, shares};
 use crate::clients::offsets::commit_request;
-use crate::ledger::{GivenUp, Level};
+use crate::ledger::GivenUp;
 use crate::waivers::*;
 
 fn group() -> Str {
@@ -120,17 +120,6 @@ fn lost_share_state_covers_only_its_partition() {
     boundary(&LOST_SHARE_STATE, 0, &[1], |scene, lost| {
         scene.lose("t", lost);
         scene.deliver(0, 3);
-    });
-}
-
-#[test]
-fn a_record_is_skipped_only_after_as_many_lost_responses_as_deliveries() {
-    boundary(&LOST_DELIVERIES, 2, &[1], |scene, lost| {
-        scene.acknowledge(0, 1, Level::Committed);
-        scene.deliver(0, 1);
-        (0..lost).for_each(|_| shares::lost(&mut scene.ledger, &group(), 0));
-        let now = scene.tick();
-        shares::finished(&mut scene.ledger, now, &group(), 0, 2);
     });
 }
 

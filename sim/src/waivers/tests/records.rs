@@ -7,16 +7,13 @@ use klamm_wire::Uuid;
 
 use super::scene::{boundary, name, record};
 use crate::checkers::duplicates::{self, Rejected};
-use crate::checkers::{Check, Violation, metadata};
+use crate::checkers::metadata;
 use crate::clients::auditor::Audit;
 use crate::clients::record::{BatchProducer, decode, encode};
-use crate::clock::{Clock, Time};
+use crate::clock::Clock;
 use crate::disk::Latency;
 use crate::ledger::{Excuse, Existence, Level, TopicFacts};
 use crate::network::NetworkConfig;
-use crate::replicas::{Replicas, VoterKey};
-use crate::run::liveness::{core_subject, quorum_subject};
-use crate::run::phases::{Compactions, reading_subject};
 use crate::waivers::*;
 use crate::world::World;
 
@@ -73,14 +70,6 @@ fn lost_producer_state_covers_reordering_from_its_offset_on() {
 }
 
 #[test]
-fn only_an_abandoned_batch_may_be_late() {
-    boundary(&ABANDONED_BATCH, 0, &[2], |scene, abandoned| {
-        scene.ledger.given_up(record(abandoned));
-        scene.audit(0, &[(5, 1), (6, 0)]);
-    });
-}
-
-#[test]
 fn a_leader_forgets_only_what_was_before_its_log() {
     boundary(&FORGOTTEN_PRODUCER, 4, &[3], |scene, begun| {
         scene.acknowledge(0, 3, Level::Committed);
@@ -111,18 +100,6 @@ fn a_lost_successor_covers_only_its_own_key() {
         scene.acknowledge(lost, 1, Level::Leader);
         scene.elect(1, 1, |_| {});
         scene.audit(0, &[]);
-    });
-}
-
-#[test]
-fn a_slow_reader_is_waived_only_in_a_partition_that_changed() {
-    let state = |first: u64, second: u64| -> Compactions {
-        [("t-0".to_owned(), (first, Some(0))), ("t-1".to_owned(), (second, Some(0)))].into_iter().collect()
-    };
-    boundary(&SLOW_READER, (1, 0), &[(0, 1)], |scene, (first, second)| {
-        let violation = Violation::new(Check::Ret, scene.tick(), "t-0 offset 3", "is still in the log");
-        let subject = reading_subject(&violation, &state(0, 0), &state(first, second));
-        scene.ledger.raise(violation, &subject);
     });
 }
 
@@ -184,27 +161,5 @@ fn only_the_damaged_node_may_refuse_to_start() {
         world.ledger.damage_logs(damaged, &[]);
         world.perform(0, Effect::Halt(Reason::Refused("a file is damaged".into())));
         scene.ledger = world.ledger;
-    });
-}
-
-fn three_voters() -> Replicas {
-    let voters = [1, 2, 3].map(|id| (i32::from(id), Uuid([id; 16])));
-    let keys =
-        voters.iter().map(|(id, directory)| (*id, VoterKey { directory: *directory, host: "n".into() }));
-    let mut replicas = Replicas::default();
-    replicas.set_voters(voters.to_vec(), keys.collect());
-    replicas
-}
-
-#[test]
-fn a_majority_of_the_voters_has_to_make_progress() {
-    let stuck = || Violation::new(Check::Live, Time(1), "world", "no leader is elected");
-    boundary(&LOST_QUORUM, 2, &[1], |scene, replaced| {
-        let mut replicas = three_voters();
-        (0..replaced).for_each(|node| replicas.replace(node, Uuid([9; 16])));
-        scene.ledger.raise(stuck(), &quorum_subject(&replicas));
-    });
-    boundary(&CHANGED_VOTERS, &[0][..], &[&[0, 1]], |scene, core| {
-        scene.ledger.raise(stuck(), &core_subject(&three_voters(), core));
     });
 }
