@@ -23,7 +23,7 @@ class Case:
     #: Kafka flushes each batch before it responds, as `synced` does; otherwise it never flushes.
     kafka_flushes: bool = False
     #: The size of one produce measurement.
-    megabytes: int = 160
+    megabytes: int = 110
     #: Processes, each a broker and a controller. This is also the replication factor.
     brokers: int = 1
     #: Additional connections that are almost idle.
@@ -58,30 +58,30 @@ class Case:
 
 def default(name: str, **fields) -> Case:
     """A case with default settings everywhere, and Kafka's Java client."""
-    return Case(name, defaults=True, flush="synced", client="java", **{"megabytes": 120, **fields})
+    return Case(name, defaults=True, flush="synced", client="java", **{"megabytes": 100, **fields})
 
 
 CASES = [
     default("defaults, 1 partition", measures=("produce", "footprint")),
     default("defaults, 6 partitions", partitions=6),
     default("defaults, 100 partitions", partitions=100),
-    default("defaults, three brokers", brokers=3, partitions=3, megabytes=100, measures=("produce", "footprint")),
+    default("defaults, three brokers", brokers=3, partitions=3, megabytes=60, measures=("produce", "footprint")),
     default("defaults, 1,000 replicated partitions", brokers=3, partitions=1000, megabytes=60),
     default("defaults, end-to-end latency", megabytes=2, measures=("end_to_end",)),
-    Case("1 KiB, acks=all", megabytes=250, measures=("produce", "consume", "fetch", "paced", "busy", "cold")),
+    Case("1 KiB, acks=all", megabytes=180, measures=("produce", "consume", "fetch", "paced", "busy", "cold")),
     Case("1 KiB, acks=1", acks="1"),
-    Case("100 B, acks=all", size=100, megabytes=60, measures=READING),
+    Case("100 B, acks=all", size=100, megabytes=40, measures=READING),
     Case("1 KiB, lz4", codec="lz4", measures=READING),
-    Case("1 KiB, TLS", tls=True, megabytes=150, measures=READING),
-    Case("1 KiB, 16 partitions", partitions=16, megabytes=300, measures=READING),
+    Case("1 KiB, TLS", tls=True, megabytes=100, measures=READING),
+    Case("1 KiB, 16 partitions", partitions=16, megabytes=180, measures=READING),
     Case("1 KiB, 1,000 partitions", partitions=1000, megabytes=120, measures=READING),
-    Case("1 KiB, 1 MiB batches", batch=1 << 20, megabytes=600),
-    Case("synced, one producer", flush="synced", megabytes=150),
+    Case("1 KiB, 1 MiB batches", batch=1 << 20, megabytes=400),
+    Case("synced, one producer", flush="synced", megabytes=100),
     Case("synced, Kafka flushes too", flush="synced", kafka_flushes=True, producers=8, batch=65536),
-    Case("synced, Kafka does not", flush="synced", producers=8, batch=65536, megabytes=400, measures=("produce", "busy")),
-    Case("three brokers", brokers=3, partitions=3, megabytes=100),
+    Case("synced, Kafka does not", flush="synced", producers=8, batch=65536, megabytes=250, measures=("produce", "busy")),
+    Case("three brokers", brokers=3, partitions=3, megabytes=60),
     Case("500 connections", connections=500),
     Case("three consumers follow", followers=3, megabytes=100, measures=("follow",)),
-    Case("Kafka's Java clients", client="java", megabytes=150, measures=READING),
+    Case("Kafka's Java clients", client="java", megabytes=100, measures=READING),
     Case("librdkafka", client="librdkafka", measures=READING),
 ]
