@@ -3,7 +3,7 @@
 //! its external system. Processes are killed, restarted, paused and partitioned, and a [`Checker`] judges what they do.
 //!
 //! - To test an application in a `#[test]`, use [`Simulation`].
-//! - To add a workload to `klamm sim`, implement [`Workload`] and return [`host`] from its `start`.
+//! - To add a workload to `klamm sim`, implement [`Workload`] and return [`host()`] from its `start`.
 //!
 //! `docs/simulate/applications.md` describes both, and `examples/payments` is a complete program.
 
