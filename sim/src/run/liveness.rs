@@ -18,8 +18,9 @@ use crate::faults::Rest;
 use crate::ledger::PartitionId;
 use crate::network::NodeId;
 use crate::random::Stream;
+use crate::replicas::Replicas;
 use crate::swarm::Plan;
-use crate::waivers::Scope;
+use crate::waivers::{CHANGED_VOTERS, Scope, Subject};
 use crate::world::{Machine, World};
 
 /// How often it is looked whether replicas agree.
@@ -49,11 +50,24 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
         },
     );
     let served = served.and_then(|()| serve(world, plan, &core));
-    // For the report: an earlier request may have changed the voters since these nodes were chosen.
-    if served.is_err() && world.replicas.voters_without(|node| core.contains(&node)).is_some() {
-        world.hit(Point::CoreOvertaken);
+    match served {
+        Err(violation)
+            if world
+                .ledger
+                .waive(violation.check, violation.time, &core_subject(&world.replicas, &core))
+                .is_some() =>
+        {
+            world.hit(Point::CoreOvertaken);
+            Ok(())
+        }
+        served => served,
     }
-    served
+}
+
+/// The subject of a violation by the healed nodes. An earlier request may have changed the voters since they were chosen.
+pub(crate) fn core_subject(replicas: &Replicas, core: &[NodeId]) -> Subject {
+    let is_overtaken = replicas.voters_without(|node| core.contains(&node)).is_some();
+    Subject::default().granted_if(is_overtaken, &CHANGED_VOTERS)
 }
 
 /// A majority of the voters, at least one broker, and whoever else is drawn. Where the voters change, it is a majority of

@@ -4,7 +4,8 @@
 use super::Waiver;
 use crate::checkers::Check;
 
-pub(super) const ALL: &[&Waiver] = &[&FORGOTTEN_PRODUCER, &DEPOSED_LEADER, &EXPIRED_OFFSET, &RECREATED_GROUP];
+pub(super) const ALL: &[&Waiver] =
+    &[&FORGOTTEN_PRODUCER, &DEPOSED_LEADER, &EXPIRED_OFFSET, &RECREATED_GROUP, &CHANGED_VOTERS];
 
 /// The cause: the leader's log began after the producer's earlier records.
 pub const FORGOTTEN_PRODUCER: Waiver = Waiver {
@@ -35,4 +36,11 @@ pub const RECREATED_GROUP: Waiver = Waiver {
     name: "recreated-group",
     checks: &[Check::Grp],
     contract: "A group without committed offsets can be deleted when it is empty, and its generations and epochs then start again.",
+};
+
+/// The cause: the healed nodes are no longer a majority of the voters.
+pub const CHANGED_VOTERS: Waiver = Waiver {
+    name: "changed-voters",
+    checks: &[Check::Live],
+    contract: "The reachable nodes make no progress if a pending change of the voters takes their majority away.",
 };

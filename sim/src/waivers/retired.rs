@@ -35,13 +35,6 @@ pub const LOST_QUORUM: Waiver = Waiver {
 };
 
 /// Not granted by any checker.
-pub const CHANGED_VOTERS: Waiver = Waiver {
-    name: "changed-voters",
-    checks: &[Check::Live],
-    contract: "The reachable nodes make no progress if a pending change of the voters takes their majority away.",
-};
-
-/// Not granted by any checker.
 pub const DELETED_TRANSACTION: Waiver = Waiver {
     name: "deleted-open-transaction",
     checks: &[Check::Mon],

@@ -7,13 +7,15 @@ use klamm_wire::Uuid;
 
 use super::scene::{boundary, name, record};
 use crate::checkers::duplicates::{self, Rejected};
-use crate::checkers::metadata;
+use crate::checkers::{Check, Violation, metadata};
 use crate::clients::auditor::Audit;
 use crate::clients::record::{BatchProducer, decode, encode};
-use crate::clock::Clock;
+use crate::clock::{Clock, Time};
 use crate::disk::Latency;
 use crate::ledger::{Excuse, Existence, Level, TopicFacts};
 use crate::network::NetworkConfig;
+use crate::replicas::{Replicas, VoterKey};
+use crate::run::liveness::core_subject;
 use crate::waivers::*;
 use crate::world::World;
 
@@ -161,5 +163,22 @@ fn only_the_damaged_node_may_refuse_to_start() {
         world.ledger.damage_logs(damaged, &[]);
         world.perform(0, Effect::Halt(Reason::Refused("a file is damaged".into())));
         scene.ledger = world.ledger;
+    });
+}
+
+fn three_voters() -> Replicas {
+    let voters = [1, 2, 3].map(|id| (i32::from(id), Uuid([id; 16])));
+    let keys =
+        voters.iter().map(|(id, directory)| (*id, VoterKey { directory: *directory, host: "n".into() }));
+    let mut replicas = Replicas::default();
+    replicas.set_voters(voters.to_vec(), keys.collect());
+    replicas
+}
+
+#[test]
+fn a_majority_of_the_voters_has_to_make_progress() {
+    boundary(&CHANGED_VOTERS, &[0][..], &[&[0, 1]], |scene, core| {
+        let stuck = Violation::new(Check::Live, Time(1), "world", "no leader is elected");
+        scene.ledger.raise(stuck, &core_subject(&three_voters(), core));
     });
 }
