@@ -48,7 +48,7 @@ pub(crate) enum Stop {
 
 struct Log {
     id: TopicIdPartition,
-    /// Every other operation goes by another lane, although it is about the same file: a planted fault.
+    /// The append after the roll goes by another lane, although it is about the same file: a planted fault.
     has_two_lanes: bool,
     /// Operations that may be without answer. With one of them nobody else's wake-up can stand in for a lost one.
     under_way_max: usize,
@@ -152,7 +152,7 @@ impl Log {
             _ => return None,
         };
         let mut id = self.id;
-        if self.has_two_lanes && self.next_step % 2 == 1 {
+        if self.has_two_lanes && self.next_step == 4 {
             id.partition += 100;
         }
         self.next_step += 1;
