@@ -164,7 +164,7 @@ fn tool_name(program: &OsString) -> Option<&str> {
 /// Called as `kafka-topics.sh` (or without `.sh`), the binary behaves like `klamm kafka-topics`.
 fn with_tool_name(mut arguments: Vec<OsString>) -> Vec<OsString> {
     if let Some(tool) = arguments.first().and_then(tool_name)
-        && tool.starts_with("kafka-")
+        && (tool.starts_with("kafka-") || tool.starts_with("connect-"))
         && Klamm::command().find_subcommand(tool).is_some()
     {
         let tool = OsString::from(tool);

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use klamm_allocator as _;
 
 fn main() -> ExitCode {
-    #[cfg(feature = "services")]
+    #[cfg(feature = "schema")]
     klamm_cli_base::commands::serve::services::register(klamm_cli_services::SERVICES);
     klamm_cli::main()
 }

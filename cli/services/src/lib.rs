@@ -2,18 +2,70 @@
 //!
 //! `klamm-cli-base` starts and stops them without knowing them, so a change to a service rebuilds only this crate and the binary.
 
+#[cfg(feature = "connect")]
+pub mod connect;
+#[cfg(feature = "connect")]
+pub mod mirror;
+#[cfg(feature = "registry")]
+pub mod registry;
+#[cfg(feature = "rest")]
+pub mod rest;
+#[cfg(feature = "schema")]
+pub mod schema;
+
 use klamm_cli_base::commands::serve::services::{Entry, Place, Started, Starting};
+use klamm_cli_base::context::Context;
+use klamm_cli_base::exit::Outcome;
 use klamm_host::{Builder, Cluster, Listener, Settings};
 use klamm_service::Service;
 
-/// One row for each service, behind its Cargo feature. They start in this order, and stop in the reverse order. A row looks like
-/// this:
-///
-/// ```text
-/// #[cfg(feature = "example")]
-/// Entry::new("example", 8080, |place| start(&place, Host::builder(place.name, settings(&place), Example::new))),
-/// ```
-pub const SERVICES: &[Entry] = &[];
+/// One row for each service, behind its Cargo feature. They start in this order, and stop in the reverse order.
+pub const SERVICES: &[Entry] = &[
+    #[cfg(feature = "registry")]
+    Entry::new("registry", 8081, registry::start),
+    #[cfg(feature = "rest")]
+    Entry::new("rest", 8082, rest::start),
+    #[cfg(feature = "connect")]
+    Entry::new("connect", 8083, connect::start),
+];
+
+macro_rules! commands {
+    ($($feature:literal => $name:ident($module:ident),)*) => {
+        /// The commands of the services. They appear directly below `klamm`.
+        #[derive(Debug, clap::Subcommand)]
+        #[non_exhaustive]
+        pub enum Command {
+            $(
+                #[allow(missing_docs, reason = "clap would show a comment in the help")]
+                #[cfg(feature = $feature)]
+                #[command(flatten)]
+                $name($module::Command),
+            )*
+        }
+
+        impl Command {
+            /// Runs the command.
+            ///
+            /// # Errors
+            /// The message for stderr and the exit code.
+            pub fn run(self, context: &Context) -> Outcome {
+                // Unused in a build without any feature.
+                let _ = context;
+                match self {
+                    $(#[cfg(feature = $feature)] Self::$name(command) => command.run(context),)*
+                }
+            }
+        }
+    };
+}
+
+commands! {
+    "schema" => Schema(schema),
+    "registry" => Registry(registry),
+    "rest" => Rest(rest),
+    "connect" => Connect(connect),
+    "connect" => Mirror(mirror),
+}
 
 /// The settings of a service beside a broker: the defaults, with one listener.
 pub fn settings(place: &Place) -> Settings {

@@ -46,6 +46,10 @@ macro_rules! commands {
         #[derive(Debug, Subcommand)]
         pub enum Command {
             $($(#[doc = $doc])+ $(#[cfg($cfg)])? $name($arguments),)*
+            /// The commands of the services.
+            #[cfg(feature = "schema")]
+            #[command(flatten)]
+            Services(klamm_cli_services::Command),
         }
 
         impl Command {
@@ -56,6 +60,8 @@ macro_rules! commands {
             pub fn run(self, context: &Context) -> Outcome {
                 match self {
                     $($(#[cfg($cfg)])? Self::$name(command) => command.run(context),)*
+                    #[cfg(feature = "schema")]
+                    Self::Services(command) => command.run(context),
                 }
             }
         }

@@ -1,0 +1,3 @@
+//! The file, Datagen and plugin connectors of Klamm's Kafka Connect.
+
+#![forbid(unsafe_code)]

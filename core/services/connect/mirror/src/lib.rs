@@ -1,0 +1,3 @@
+//! The connectors of MirrorMaker 2.
+
+#![forbid(unsafe_code)]

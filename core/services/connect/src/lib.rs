@@ -1,0 +1,3 @@
+//! A Kafka Connect worker, as a state machine.
+
+#![forbid(unsafe_code)]

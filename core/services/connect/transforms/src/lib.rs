@@ -1,0 +1,3 @@
+//! The converters, transforms and predicates of Klamm's Kafka Connect.
+
+#![forbid(unsafe_code)]

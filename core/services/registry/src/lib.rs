@@ -1,0 +1,3 @@
+//! The schema registry, as a state machine.
+
+#![forbid(unsafe_code)]

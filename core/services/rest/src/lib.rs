@@ -1,0 +1,3 @@
+//! The REST proxy, as a state machine.
+
+#![forbid(unsafe_code)]

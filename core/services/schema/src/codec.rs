@@ -1,0 +1,29 @@
+//! Reading and writing payloads.
+
+use std::fmt::Debug;
+
+use crate::error::{DataError, SchemaError};
+use crate::model::{Schema, Value};
+
+/// Reads and writes the payloads of one record type, without their [framing](crate::framing).
+///
+/// Methods with a parameter `out` append to it. After an error, the appended bytes are unspecified.
+pub trait Codec: Debug + Send + Sync {
+    /// Converts a payload to one line of JSON, in the JSON encoding that the format defines. Works for every schema.
+    fn to_json(&self, payload: &[u8], out: &mut Vec<u8>) -> Result<(), DataError>;
+
+    /// Validates a JSON text and converts it to a payload. Works for every schema.
+    fn write_json(&self, json: &str, out: &mut Vec<u8>) -> Result<(), DataError>;
+
+    /// The record type in the data model.
+    ///
+    /// # Errors
+    /// The model cannot express the type, for example because it is recursive. `decode` and `encode` then fail too.
+    fn schema(&self) -> Result<Schema, SchemaError>;
+
+    /// Converts a payload to a value of [`Codec::schema`].
+    fn decode(&self, payload: &[u8]) -> Result<Value, DataError>;
+
+    /// Converts a value of `schema` to a payload. Fields are matched by name, so `schema` may differ from [`Codec::schema`].
+    fn encode(&self, schema: &Schema, value: &Value, out: &mut Vec<u8>) -> Result<(), DataError>;
+}

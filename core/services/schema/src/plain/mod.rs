@@ -1,0 +1,1 @@
+//! Formats without a registry: JSON, delimited text and Kafka's primitive serializers.
