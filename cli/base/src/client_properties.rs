@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use klamm_client::ClusterConfig;
-use klamm_client::consumer::ConsumerConfig;
+use klamm_client::consumer::{ConsumerConfig, ConsumerOptions};
 use klamm_client::producer::ProducerConfig;
 use klamm_core::config::SecurityProtocol;
 use klamm_net::bearer::Bearer;
@@ -66,5 +66,6 @@ forward!(ClientProperties => config::ClientProperties {
     fn timeout_ms() -> Option<u32>;
     fn cluster(config: &mut ClusterConfig) -> ();
     fn consumer(config: &mut ConsumerConfig) -> ();
+    fn consumer_options() -> ConsumerOptions;
     fn producer(config: &mut ProducerConfig) -> ();
 });

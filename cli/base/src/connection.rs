@@ -253,6 +253,8 @@ pub struct Runtime {
     /// What clients log in with, if that changes while they run.
     tokens: Option<Arc<Bearer>>,
     tickets: Option<Tickets>,
+    /// For `group.protocol`, which is not part of a consumer's configuration.
+    pub(crate) properties: ClientProperties,
 }
 
 /// Also where nobody may wait, as in a program that has a runtime of its own.
@@ -336,7 +338,7 @@ pub fn runtime(options: &ClusterOptions) -> Result<Runtime, Failure> {
     let tickets = options.properties.tickets()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
-    Ok(Runtime { runtime: Some(runtime), tls, tokens, tickets })
+    Ok(Runtime { runtime: Some(runtime), tls, tokens, tickets, properties: options.properties.clone() })
 }
 
 /// Starts a client machine on a runtime.

@@ -81,7 +81,7 @@ pub fn consume(
         }
     }
     let in_group = matches!(source, Source::Topics(_));
-    let mut consumer = start(runtime, config, PollOptions::default().max_records);
+    let mut consumer = start(runtime, config, PollOptions::default().max_records)?;
     watch_peers(runtime, consumer.peers());
     let stop = StopRequest::for_client();
     match source {
@@ -100,10 +100,19 @@ pub fn consume(
 }
 
 /// A consumer that never fails for lack of brokers: commands have their own timeouts.
-pub(crate) fn start(runtime: &Runtime, config: ConsumerConfig, max_records: usize) -> Consumer {
+pub(crate) fn start(
+    runtime: &Runtime,
+    config: ConsumerConfig,
+    max_records: usize,
+) -> Result<Consumer, Failure> {
     let mut poll = PollOptions::default();
     (poll.max_records, poll.api_timeout_ms) = (max_records, u32::MAX);
-    Consumer::new(&runtime.connector(), config, ConsumerOptions::default(), poll)
+    let options = if config.group.is_some() {
+        runtime.properties.consumer_options()?
+    } else {
+        ConsumerOptions::default()
+    };
+    Ok(Consumer::new(&runtime.connector(), config, options, poll))
 }
 
 pub(crate) fn cannot_consume(error: Error) -> Failure {
@@ -120,7 +129,7 @@ pub fn ends(
     partitions: &BTreeSet<TopicPartition>,
     reach: &ClusterOptions,
 ) -> Result<BTreeMap<TopicPartition, Offset>, Failure> {
-    let mut consumer = start(runtime, ConsumerConfig { group: None, ..config.clone() }, 1);
+    let mut consumer = start(runtime, ConsumerConfig { group: None, ..config.clone() }, 1)?;
     consumer.assign(partitions.iter().map(|name| (name.clone(), StartAt::Latest))).map_err(cannot_consume)?;
     let look = async {
         loop {
@@ -208,10 +217,12 @@ async fn run(
         }
         for (index, record) in records.iter().enumerate() {
             if let Err(error) = take(record) {
+                let place = format!("cannot print {} at offset {}", record.partition, record.offset);
                 // Closing commits whatever was returned, and these were not written.
                 consumer.put_back(records.split_off(index));
                 return match error.kind() {
                     io::ErrorKind::BrokenPipe => Ok(consumed),
+                    io::ErrorKind::InvalidData => Err(Failure::new(Exit::Failure, place, error)),
                     _ => Err(Failure::new(Exit::Failure, "cannot write the output", error)),
                 };
             }

@@ -43,7 +43,8 @@ pub(crate) fn watch_peers(runtime: &Runtime, peers: Peers) {
 
 /// The failure for an authentication error of an async client, whose driver task records the reason a moment later.
 pub(crate) async fn login_failure(peers: &Peers, error: &klamm_net_client::Error) -> Failure {
-    while let Some(all) = peers.all() {
+    for _ in 0..1_000 {
+        let Some(all) = peers.all() else { break };
         if let Some(failure) = all.iter().find_map(refused_login) {
             return failure;
         }

@@ -26,7 +26,7 @@ pub(super) fn consume(context: &Context, read: &Read) -> Outcome {
         ..ConsumerConfig::default()
     };
     let before = read.target.pid.map(usage).transpose()?;
-    let mut consumer = start(&admin.runtime, config, 5_000);
+    let mut consumer = start(&admin.runtime, config, 5_000)?;
     let silence = Duration::from_millis(read.target.cluster.timeout_ms().into());
     let measured = admin.runtime.block_on(count_records(&mut consumer, starts, read.records, silence))?;
     let after = read.target.pid.map(usage).transpose()?;
