@@ -5,7 +5,8 @@ use klamm_net_client::config::{SettingsError, SettingsErrorKind};
 use crate::exit::{Exit, Failure};
 
 /// Not a `From`: a second implementation would make the error type of `?` ambiguous in existing programs.
-pub(crate) fn failure(error: SettingsError) -> Failure {
+/// The failure that a command ends with.
+pub fn failure(error: SettingsError) -> Failure {
     let exit = if error.kind == SettingsErrorKind::Invalid { Exit::Usage } else { Exit::Failure };
     Failure::new(exit, error.what, error.why).next(error.next)
 }

@@ -73,6 +73,25 @@ pub(super) fn entries(variables: &Variables, root: &Path) -> Result<BTreeMap<Str
     Ok(entries)
 }
 
+/// The keys that the variables of a service's image stand for: with the prefix `CONNECT_`, `CONNECT_GROUP_ID` is `group.id`.
+///
+/// # Errors
+/// A value has a malformed escape.
+pub fn prefixed(prefix: &str) -> Result<BTreeMap<String, String>, Failure> {
+    let mut entries = BTreeMap::new();
+    for (name, value) in variables() {
+        let Some(rest) = name.strip_prefix(prefix) else { continue };
+        let is_for_java = rest == "OPTS"
+            || rest.ends_with("_OPTS")
+            || rest.starts_with("JMX_")
+            || rest.starts_with("LOG4J_");
+        if !is_for_java && !is_service_link(&name, &value) {
+            entries.insert(dotted(rest), unescape(&name, &value)?);
+        }
+    }
+    Ok(entries)
+}
+
 /// The content of a file that a variable names. A password may have been given by mistake, so the error leaves the name out.
 pub(super) fn read_secret(variable: &str, file: &Path) -> Result<String, Failure> {
     match text::read_to_string(file) {
