@@ -7,6 +7,6 @@ use klamm_allocator as _;
 
 fn main() -> ExitCode {
     #[cfg(feature = "schema")]
-    klamm_cli_base::commands::serve::services::register(klamm_cli_services::SERVICES);
+    klamm_cli_services::register();
     klamm_cli::main()
 }

@@ -4,6 +4,7 @@
 
 #[cfg(feature = "connect")]
 pub mod connect;
+pub mod http;
 #[cfg(feature = "connect")]
 pub mod mirror;
 #[cfg(feature = "registry")]
@@ -12,6 +13,7 @@ pub mod registry;
 pub mod rest;
 #[cfg(feature = "schema")]
 pub mod schema;
+pub mod serve;
 
 use klamm_cli_base::commands::serve::services::{Entry, Place, Started, Starting};
 use klamm_cli_base::context::Context;
@@ -29,11 +31,19 @@ pub const SERVICES: &[Entry] = &[
     Entry::new("connect", 8083, connect::start),
 ];
 
+/// Declares the services and the registry client of this binary to `klamm-cli-base`.
+pub fn register() {
+    klamm_cli_base::commands::serve::services::register(SERVICES);
+    #[cfg(feature = "schema")]
+    klamm_cli_base::schemas::register(schema::connect);
+}
+
 macro_rules! commands {
     ($($feature:literal => $name:ident($module:ident),)*) => {
         /// The commands of the services. They appear directly below `klamm`.
         #[derive(Debug, clap::Subcommand)]
         #[non_exhaustive]
+        #[allow(clippy::large_enum_variant, reason = "a process has one value")]
         pub enum Command {
             $(
                 #[allow(missing_docs, reason = "clap would show a comment in the help")]

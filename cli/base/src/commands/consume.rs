@@ -15,6 +15,7 @@ use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::select_partitions;
 use crate::logging::say;
 use crate::record_json::record_as_json;
+use crate::schemas::{self, Registry, RegistryOptions};
 use crate::when::{parse_time, show_time};
 
 /// Prints the records of topics.
@@ -56,6 +57,8 @@ pub struct Consume {
     /// this rack
     #[arg(long, value_name = "RACK", default_value = "", hide_default_value = true)]
     rack: String,
+    #[command(flatten)]
+    registry: RegistryOptions,
 }
 
 /// What is printed of each record.
@@ -77,6 +80,7 @@ impl Consume {
     /// # Errors
     /// The sentence for stderr and the exit code.
     pub fn run(self, context: &Context) -> Outcome {
+        let registry = self.registry.connect()?.filter(|_| self.format != Format::Hex);
         let mut admin = AdminSession::open(&self.cluster)?;
         let source = self.source(&mut admin)?;
         let config = ConsumerConfig {
@@ -108,7 +112,9 @@ impl Consume {
         let mut stdout = io::stdout().lock();
         let is_json = context.is_json();
         let take = |record: &ConsumerRecord| {
-            if is_json {
+            if let Some(registry) = &registry {
+                self.print_decoded(&mut stdout, &**registry, record, is_json)?;
+            } else if is_json {
                 writeln!(stdout, "{}", record_as_json(record))?;
             } else {
                 self.print(&mut stdout, record)?;
@@ -157,6 +163,37 @@ impl Consume {
         let partitions = select_partitions(admin, &self.topics)?;
         let all = offsets_at(admin, &partitions, -1)?;
         if self.read_committed { ends(&admin.runtime, config, &partitions, &self.cluster) } else { Ok(all) }
+    }
+
+    /// An unavailable registry is an error, so that a group does not commit records that were shown as bytes.
+    fn print_decoded(
+        &self,
+        out: &mut impl io::Write,
+        registry: &dyn Registry,
+        record: &ConsumerRecord,
+        is_json: bool,
+    ) -> io::Result<()> {
+        let (converted, found) = schemas::decoded(registry, record);
+        if let Some(why) = found.iter().find_map(|(_, it)| it.json.as_ref().err().filter(|_| it.is_retriable))
+        {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why.clone()));
+        }
+        if !is_json {
+            return self.print(out, &converted);
+        }
+        let mut json = record_as_json(record);
+        for (part, decoded) in found {
+            let name = part.name();
+            json[format!("{name}_schema_id")] = decoded.id;
+            match decoded
+                .json
+                .and_then(|text| serde_json::from_slice(&text).map_err(|error| error.to_string()))
+            {
+                Ok(value) => json[name] = value,
+                Err(error) => json[format!("{name}_error")] = error.into(),
+            }
+        }
+        writeln!(out, "{json}")
     }
 
     fn print(&self, out: &mut impl io::Write, record: &ConsumerRecord) -> io::Result<()> {

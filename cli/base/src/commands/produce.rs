@@ -18,6 +18,7 @@ use crate::logging::say;
 use crate::producing::{ParseLine, Records, produce_lines, split_key};
 use crate::properties::parse_setting;
 use crate::render::counted;
+use crate::schemas::{Encoder, Part, ProduceSchemas};
 
 /// Writes the lines of stdin, or of a file, as records.
 #[derive(Debug, Args)]
@@ -68,6 +69,8 @@ pub struct Produce {
     /// Read from this file instead of stdin
     #[arg(short, long)]
     file: Option<PathBuf>,
+    #[command(flatten)]
+    schemas: ProduceSchemas,
 }
 
 /// Codecs by name.
@@ -126,6 +129,8 @@ impl Produce {
             let why = "transactions require acknowledgement by all in-sync replicas";
             return Err(Failure::new(Exit::Usage, "--transactional-id needs --acks all", why));
         }
+        let encoders =
+            self.schemas.encoders(&self.topic, self.key.is_some() || self.key_separator.is_some())?;
         if !context.is_json() {
             self.say_if_new()?;
         }
@@ -166,13 +171,20 @@ impl Produce {
                 let file = std::fs::File::open(&path).map_err(|error| {
                     Failure::new(Exit::Failure, format!("cannot read {}", path.display()), error)
                 })?;
-                produce_lines(&cluster, config, BufReader::new(file), self.parser(), records, tell)?
+                produce_lines(&cluster, config, BufReader::new(file), self.parser(encoders), records, tell)?
             }
             None => {
                 if io::stdin().is_terminal() {
                     say("Type one record per line; press Ctrl-D to finish.");
                 }
-                produce_lines(&cluster, config, BufReader::new(io::stdin()), self.parser(), records, tell)?
+                produce_lines(
+                    &cluster,
+                    config,
+                    BufReader::new(io::stdin()),
+                    self.parser(encoders),
+                    records,
+                    tell,
+                )?
             }
         };
         tally.outcome()?;
@@ -214,7 +226,7 @@ impl Produce {
     }
 
     /// How a line becomes a record.
-    fn parser(self) -> Box<ParseLine> {
+    fn parser(self, encoders: Vec<(Part, Encoder)>) -> Box<ParseLine> {
         let headers: Vec<_> = self
             .headers
             .iter()
@@ -223,6 +235,10 @@ impl Produce {
         let fixed_key = self.key.map(Bytes::from);
         let topic: klamm_wire::Str = self.topic.into();
         Box::new(move |line| {
+            // An empty line is not JSON, and files often end with one.
+            if !encoders.is_empty() && line.trim_ascii().is_empty() && self.null.as_deref() != Some("") {
+                return Ok(None);
+            }
             let (key, value) = match &self.key_separator {
                 Some(separator) => {
                     let (key, value) = split_key(line, separator)?;
@@ -231,14 +247,16 @@ impl Produce {
                 None => (fixed_key.clone(), Bytes::from(line)),
             };
             let is_null = self.null.as_ref().is_some_and(|null| null.as_bytes() == value);
-            Ok(Some(ProducerRecord {
+            let mut record = ProducerRecord {
                 topic: topic.clone(),
                 partition: self.partition,
                 key,
                 value: (!is_null).then_some(value),
                 headers: headers.clone(),
                 ..ProducerRecord::default()
-            }))
+            };
+            encoders.iter().try_for_each(|(part, encoder)| part.encode(&mut record, encoder))?;
+            Ok(Some(record))
         })
     }
 }

@@ -2,7 +2,7 @@
 
 mod bitnami;
 mod check;
-mod environment;
+pub mod environment;
 mod first_start;
 mod login_file;
 pub mod machine;
@@ -41,6 +41,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::{self, say};
 use crate::properties::Properties;
+use crate::schemas::RegistryOptions;
 
 /// Where data is kept unless something else is said.
 pub const DIRECTORY: &str = "klamm-data";
@@ -89,6 +90,8 @@ pub struct Serve {
     /// on its default port of 127.0.0.1, unless an address is given
     #[arg(long, value_name = "NAME[=HOST:PORT]", value_delimiter = ',', conflicts_with_all = ["check", "health"])]
     with: Vec<String>,
+    #[command(flatten)]
+    registry: RegistryOptions,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -121,6 +124,7 @@ impl Serve {
             flush: None,
             log_format: None,
             with: Vec::new(),
+            registry: RegistryOptions::default(),
         }
     }
 
@@ -133,6 +137,7 @@ impl Serve {
         if self.health {
             return supervisor::check_health();
         }
+        self.registry.give_to_console()?;
         let mut sources = self.sources()?;
         let first_start = sources.first_start.take();
         if self.check {

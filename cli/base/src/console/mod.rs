@@ -24,6 +24,7 @@ mod records;
 mod rights;
 mod routes;
 mod scan;
+mod schemas;
 mod selection;
 mod sending;
 mod sessions;

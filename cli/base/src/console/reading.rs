@@ -16,6 +16,7 @@ use super::scan::{Ranges, Scanner};
 use super::selection::{Selected, Wanted};
 use crate::connection::{AdminSession, split_named};
 use crate::exit::{Exit, Failure};
+use crate::schemas::Part;
 use crate::when::parse_time;
 
 /// What a page, or one part of an export, holds at most.
@@ -104,7 +105,10 @@ impl Search {
                 name.to_lowercase().contains(&self.header)
                     || value.is_some() && has(value.as_deref(), &self.header)
             });
-        header && has(record.key.as_deref(), &self.key) && has(record.value.as_deref(), &self.value)
+        let contains = |part: Part, text: &str| {
+            text.is_empty() || has(super::schemas::searched(record, part).as_deref(), text)
+        };
+        header && contains(Part::Key, &self.key) && contains(Part::Value, &self.value)
     }
 }
 

@@ -6,9 +6,10 @@ use klamm_reports::html::{Cell, Page, escaped};
 
 use super::fields::{Fields, encoded};
 use super::reading::{Reading, Search};
-use super::{Visit, forms, sending, shown};
+use super::{Visit, forms, schemas, sending, shown};
 use crate::exit::Failure;
 use crate::render::{counted, joined};
+use crate::schemas::Part;
 
 /// So many records stand on a page.
 const SHOWN_MAX: usize = 500;
@@ -133,8 +134,8 @@ fn row(record: &ConsumerRecord) -> Vec<Cell> {
         Cell::Number(u64::try_from(partition).unwrap_or_default()),
         shown::number(Some(offset)),
         shown::time(record.timestamp_ms),
-        Cell::Html(shown::content(record.key.as_deref())),
-        Cell::Html(shown::content(record.value.as_deref())),
+        Cell::Html(schemas::content(record, Part::Key)),
+        Cell::Html(schemas::content(record, Part::Value)),
         Cell::Html(headers),
         Cell::Html(again),
     ]

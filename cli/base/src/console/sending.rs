@@ -10,7 +10,7 @@ use klamm_reports::html::Page;
 
 use super::fields::{Fields, encoded};
 use super::reading::record_at;
-use super::{Done, Visit};
+use super::{Done, Visit, schemas};
 use crate::connection::{entropy, runtime, spawn};
 use crate::exit::{Exit, Failure};
 
@@ -61,6 +61,12 @@ pub(super) fn form(visit: &mut Visit<'_>, page: &mut Page, topic: &str) -> Resul
     match editable(record.value.as_ref(), true) {
         Some(value) => form = form.lines("Value", "value", value),
         None => fixed.push("value"),
+    }
+    for (part, subject) in schemas::subjects(topic) {
+        if !fixed.contains(&part.name()) {
+            let label = format!("Convert the {} from JSON with the latest schema of {subject}", part.name());
+            form = form.ticked(&label, &schemas::field(part), !fields.is_set("again"));
+        }
     }
     form = form.ticked("Send a tombstone (null value)", "tombstone", record.value.is_none());
     match editable_headers(&record.headers) {
@@ -121,6 +127,7 @@ pub(super) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
         record = ProducerRecord { key, value, headers, ..record };
     }
     edit(&mut record, fields)?;
+    schemas::encode(&mut record, fields)?;
     let options = &visit.session.login.options;
     let mut cluster = options.config("klamm-console")?;
     cluster.request_timeout_ms = options.timeout_ms();

@@ -19,6 +19,7 @@ use crate::groups::partitions;
 use crate::logging::say;
 use crate::properties::Properties;
 use crate::render::print_line;
+use crate::schemas::Decoder;
 
 /// Prints the records of topics, with the flags of Kafka's tool.
 #[derive(Debug, Args)]
@@ -89,7 +90,20 @@ impl KafkaConsoleConsumer {
     /// # Errors
     /// The sentence for stderr and the exit code.
     pub fn run(self, _: &Context) -> Outcome {
-        let formatter = self.formatter()?;
+        self.run_decoded(|_| Ok(None))
+    }
+
+    /// The same with a decoder. `decoder` gets the formatter's properties, and removes those that it uses.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run_decoded(
+        self,
+        decoder: impl FnOnce(&mut Vec<(String, String)>) -> Result<Option<Decoder>, Failure>,
+    ) -> Outcome {
+        let mut properties = self.formatter_properties()?;
+        let decoder = decoder(&mut properties)?;
+        let formatter = Formatter::new(self.formatter.as_deref(), &properties)?;
         let options = self.server.options_with(&self.consumer_properties)?;
         let config = self.config(&options)?;
         let mut admin = AdminSession::open(&options)?;
@@ -98,7 +112,9 @@ impl KafkaConsoleConsumer {
         let until = Until { count: self.max_messages, silence, ..Until::default() };
         let mut stdout = io::stdout().lock();
         let take = |record: &ConsumerRecord| {
-            match formatter.write(&mut stdout, record, None) {
+            let decoded = decoder.as_ref().map(|decode| decode(record)).transpose();
+            let decoded = decoded.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
+            match formatter.write(&mut stdout, decoded.as_ref().unwrap_or(record), None) {
                 Err(error) if self.skip_message_on_error && error.kind() == io::ErrorKind::InvalidData => {
                     say(&format!("skipping {} at offset {}: {error}", record.partition, record.offset));
                 }
@@ -156,7 +172,7 @@ impl KafkaConsoleConsumer {
         Ok(config)
     }
 
-    fn formatter(&self) -> Result<Formatter, Failure> {
+    fn formatter_properties(&self) -> Result<Vec<(String, String)>, Failure> {
         let mut properties = Vec::new();
         if let Some(file) = &self.formatter_config {
             let file = Properties::read(file)?;
@@ -168,7 +184,7 @@ impl KafkaConsoleConsumer {
             properties.extend(class.clone().map(|class| (name.to_owned(), class)));
         }
         properties.extend(self.properties.iter().cloned());
-        Formatter::new(self.formatter.as_deref(), &properties)
+        Ok(properties)
     }
 
     /// What to consume.

@@ -18,6 +18,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::producing::{ParseLine, Records, produce_lines};
 use crate::properties::Properties;
+use crate::schemas::{Encoder, Part};
 
 /// Writes the lines of stdin as records, with the flags of Kafka's tool.
 #[derive(Debug, Args)]
@@ -163,6 +164,17 @@ impl KafkaConsoleProducer {
     /// # Errors
     /// The sentence for stderr and the exit code.
     pub fn run(self, _: &Context) -> Outcome {
+        self.run_encoded(|_, _| Ok(Vec::new()))
+    }
+
+    /// The same with encoders. `encoders` gets the topic and the reader's properties, and removes those that it uses.
+    ///
+    /// # Errors
+    /// The sentence for stderr and the exit code.
+    pub fn run_encoded(
+        self,
+        encoders: impl FnOnce(&str, &mut Vec<(String, String)>) -> Result<Vec<(Part, Encoder)>, Failure>,
+    ) -> Outcome {
         if let Some(class) = self.line_reader.as_deref().filter(|class| !class.ends_with("LineMessageReader"))
         {
             let why = "only Kafka's LineMessageReader is built in";
@@ -174,11 +186,16 @@ impl KafkaConsoleProducer {
             reading.extend(file.pairs().map(|(name, value)| (name.to_owned(), value.to_owned())));
         }
         reading.extend(self.properties.iter().cloned());
+        let encoders = encoders(&self.topic, &mut reading)?;
         let reader = LineReader::new(&self.topic, &reading)?;
         let options = self.server.options_with(&self.producer_properties)?;
         let config = self.config(&options)?;
         let in_flight = self.sync.then_some(1);
-        let parse: Box<ParseLine> = Box::new(move |line| reader.parse(line).map(Some));
+        let parse: Box<ParseLine> = Box::new(move |line| {
+            let mut record = reader.parse(line)?;
+            encoders.iter().try_for_each(|(part, encoder)| part.encode(&mut record, encoder))?;
+            Ok(Some(record))
+        });
         let tell = |outcome: &ProducerOutcome| {
             if let ProducerOutcome::Failed { reason, .. } = outcome {
                 eprintln!("ERROR Error when sending message to topic {}: {reason}", self.topic);

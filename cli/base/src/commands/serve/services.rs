@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::signals::Signals;
 use crate::exit::{Exit, Failure, Outcome};
+use crate::schemas::RegistryOptions;
 
 /// Why a service does not start, or has failed.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -140,7 +141,7 @@ impl Services {
                 started = (entry.start)(place) => started,
                 () = signals.next() => return false,
             };
-            match started {
+            match started.and_then(|started| connect_console(name, started)) {
                 Ok(started) => self.running.push((name, started)),
                 Err(error) => {
                     let failure =
@@ -179,6 +180,16 @@ impl Services {
         }
         self.outcome
     }
+}
+
+/// The console converts records with the registry of its process, unless it was given another.
+fn connect_console(name: &str, started: Started) -> Result<Started, Error> {
+    if name == "registry" {
+        let options =
+            RegistryOptions { schema_registry: Some(started.url.clone()), ..RegistryOptions::default() };
+        options.give_to_console().map_err(|failure| failure.to_string())?;
+    }
+    Ok(started)
 }
 
 fn failed(name: &str, error: &Error) -> Failure {

@@ -1,0 +1,119 @@
+//! Blocking requests to a registry.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::logging::say;
+use klamm_cli_base::schemas::URL_KEY;
+use klamm_net_client::config::secrets::shown_key;
+use klamm_schema_client::{Error, Settings, path_segment};
+use klamm_service::http::{Method, Request, Response};
+use serde_json::Value;
+
+use crate::http::Http;
+
+const DEFAULT_URL: &str = "http://127.0.0.1:8081";
+const TLS_PREFIX: &str = "schema.registry.ssl.";
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The HTTP API of one registry.
+#[derive(Debug)]
+pub(super) struct Api {
+    pub(super) settings: Settings,
+    http: Http,
+}
+
+impl Api {
+    /// Reads Confluent's client properties. Without a URL, the registry is on this machine.
+    pub(super) fn new(mut properties: Vec<(String, String)>) -> Result<Self, Failure> {
+        properties.insert(0, (URL_KEY.into(), DEFAULT_URL.into()));
+        let tls = properties.extract_if(.., |(key, _)| key.starts_with(TLS_PREFIX));
+        let tls: Vec<_> = tls.map(|(key, value)| (key.replacen(TLS_PREFIX, "ssl.", 1), value)).collect();
+        for (key, value) in properties.iter().filter(|(key, _)| !Settings::is_key(key)) {
+            let key = shown_key(key, value, false);
+            say(&format!("warning: {key} is not a setting of the registry client, and has no effect"));
+        }
+        let invalid = |why| Failure::new(Exit::Usage, "cannot use the schema registry", why);
+        let settings = Settings::from_properties(properties.iter().map(|(key, value)| (&**key, &**value)));
+        let settings = settings.map_err(invalid)?.ok_or_else(|| invalid("the URL is empty".into()))?;
+        if !tls.is_empty() && settings.urls.iter().any(|url| !url.starts_with("https:")) {
+            return Err(invalid(format!("{TLS_PREFIX}* needs an https URL")));
+        }
+        Ok(Self { settings, http: Http::new(tls, TIMEOUT)? })
+    }
+
+    pub(super) fn send(&self, request: Request<Bytes>) -> std::io::Result<Response<Bytes>> {
+        self.http.send(request)
+    }
+
+    /// Tries the instances in turn, until one responds.
+    pub(super) fn call(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Error> {
+        let mut reasons = Vec::new();
+        for url in &self.settings.urls {
+            match self.http.json(
+                method.clone(),
+                &format!("{url}{path}"),
+                self.settings.authorization.as_ref(),
+                body,
+            ) {
+                Ok(response) if response.status().is_success() => {
+                    match serde_json::from_slice(response.body()) {
+                        Ok(json) => return Ok(json),
+                        Err(_) => reasons.push(format!("{url}: the response is not JSON")),
+                    }
+                }
+                Ok(response) => return Err(Error::of_response(response.status().as_u16(), response.body())),
+                Err(error) => reasons.push(format!("{url}: {error}")),
+            }
+        }
+        Err(Error::Unavailable(reasons.join("; ")))
+    }
+
+    pub(super) fn get(&self, path: &str) -> Result<Value, Error> {
+        self.call(Method::GET, path, None)
+    }
+
+    /// The same, with `None` for something that does not exist.
+    pub(super) fn find(&self, path: &str) -> Result<Option<Value>, Error> {
+        self.get(path).map(Some).or_else(|error| if error.is_not_found() { Ok(None) } else { Err(error) })
+    }
+
+    /// All items of a list that the registry returns in pages. `path` has a query.
+    pub(super) fn list(&self, path: &str) -> Result<Vec<Value>, Error> {
+        const PAGE: usize = 1_000;
+        let mut all: Vec<Value> = Vec::new();
+        loop {
+            let page = self.get(&format!("{path}&offset={}&limit={PAGE}", all.len()))?;
+            let page = page.as_array().map_or(&[][..], Vec::as_slice);
+            // A registry without paging returns the first page again.
+            if page.is_empty() || page.first() == all.first() {
+                return Ok(all);
+            }
+            all.extend_from_slice(page);
+        }
+    }
+}
+
+/// The path of a subject.
+pub(super) fn subject_path(subject: &str) -> String {
+    format!("/subjects/{}", path_segment(subject))
+}
+
+/// The failure of a command. An incompatible or invalid schema has the exit code of a failed check.
+pub(super) fn failure(what: impl Into<String>, error: Error) -> Failure {
+    let (exit, next) = match &error {
+        Error::Unavailable(_) => (
+            Exit::Unreachable,
+            "start one with `klamm serve --with registry`, or name one with --schema-registry",
+        ),
+        Error::Rejected { status: 401, .. } => {
+            (Exit::Failure, "set basic.auth.user.info or bearer.auth.token in --schema-registry-config")
+        }
+        Error::Rejected { status: 409, .. } | Error::Rejected { code: 42201, .. } | Error::Schema(_) => {
+            (Exit::Violation, "")
+        }
+        _ => (Exit::Failure, ""),
+    };
+    Failure::new(exit, what, error).next(next)
+}
