@@ -11,7 +11,8 @@ use klamm_common::time::{Now, Timestamp};
 use klamm_wire::Str;
 
 use crate::cx::Cx;
-use crate::edge::{ClientId, Effect, Input};
+use crate::definition::DefinedCluster;
+use crate::edge::{ClientId, ClusterId, Effect, Input};
 
 /// The name of the cluster of a service that has only one.
 pub const DEFAULT_CLUSTER: &str = "default";
@@ -24,6 +25,8 @@ pub struct ClientSpec {
     pub cluster: Str,
     /// Whose permissions apply.
     pub identity: Identity,
+    /// A cluster that the task has defined, in place of `cluster`. [`Client::open_in`] sets it.
+    pub definition: Option<ClusterId>,
 }
 
 /// Whose Kafka permissions a client has.
@@ -45,7 +48,7 @@ impl Default for ClientSpec {
 impl ClientSpec {
     /// The named cluster, with the service's own identity.
     pub fn cluster(name: impl Into<Str>) -> Self {
-        Self { cluster: name.into(), identity: Identity::Service }
+        Self { cluster: name.into(), identity: Identity::Service, definition: None }
     }
 
     /// The same cluster, with a caller's credentials.
@@ -133,8 +136,16 @@ impl<M: ClientMachine> Client<M> {
         if let Identity::Caller(credentials) = &spec.identity {
             cluster.credentials = Some(credentials.clone());
         }
-        let machine = create(cluster, Rng::new(cx.rng.bits()));
-        Ok(Self { id: cx.open_client(spec), machine, outcomes: VecDeque::new(), refusal: None })
+        Ok(Self::start(cx, spec, cluster, create))
+    }
+
+    /// Opens a client of a cluster that the task has defined and not released, with the credentials in its properties.
+    pub fn open_in<C>(
+        cx: &mut Cx<'_, C>,
+        cluster: &DefinedCluster,
+        create: impl FnOnce(ClusterConfig, Rng) -> M,
+    ) -> Self {
+        Self::start(cx, cluster.spec(), cluster.config.clone(), create)
     }
 
     /// Gives the machine its share of an input. Call it for each client at the top of `Service::handle`.
@@ -217,6 +228,16 @@ impl<M: ClientMachine> Client<M> {
     /// without this call keeps its connections until the task halts.
     pub fn close<C>(self, cx: &mut Cx<'_, C>) {
         cx.effects.push(Effect::CloseClient(self.id));
+    }
+
+    fn start<C>(
+        cx: &mut Cx<'_, C>,
+        spec: ClientSpec,
+        cluster: ClusterConfig,
+        create: impl FnOnce(ClusterConfig, Rng) -> M,
+    ) -> Self {
+        let machine = create(cluster, Rng::new(cx.rng.bits()));
+        Self { id: cx.open_client(spec), machine, outcomes: VecDeque::new(), refusal: None }
     }
 
     fn handle<C>(&mut self, cx: &mut Cx<'_, C>, input: ClientInput<M::Command>) {

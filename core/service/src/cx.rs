@@ -185,7 +185,7 @@ impl<C> Cx<'_, C> {
         id
     }
 
-    fn next_id(&mut self) -> u64 {
+    pub(crate) fn next_id(&mut self) -> u64 {
         *self.last_id += 1;
         *self.last_id
     }

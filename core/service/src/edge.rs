@@ -4,16 +4,21 @@ use std::convert::Infallible;
 use std::fmt;
 
 use bytes::Bytes;
-use klamm_client::{ClientEffect, ClientInput};
+use klamm_client::{ClientEffect, ClientInput, ClusterConfig};
 use klamm_wire::Str;
 
 use crate::client::ClientSpec;
+use crate::definition::{ClusterError, ClusterProperties};
 use crate::event::Event;
 use crate::exchange::{HttpEffect, HttpInput};
 
 /// One Kafka client of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
+
+/// One cluster that a task has defined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ClusterId(pub u64);
 
 /// One HTTP request with its response, incoming or outgoing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -43,6 +48,8 @@ pub enum Input<R> {
     Reply(CallId, Result<R, CallError>),
     /// A message from the task with this index.
     Message(usize, Bytes),
+    /// The answer to [`Effect::DefineCluster`]: see [`Definition::result`](crate::Definition::result).
+    Cluster(ClusterId, Result<Box<ClusterConfig>, ClusterError>),
 }
 
 /// Everything that a service can request. `C` is its call type. [`Cx`](crate::Cx) has methods that create these.
@@ -67,6 +74,10 @@ pub enum Effect<C> {
     Observe(Event),
     /// Ends the task, and with it the process.
     Halt(Halt),
+    /// Defines a cluster by client properties: see [`Definition`](crate::Definition).
+    DefineCluster(ClusterId, Box<ClusterProperties>),
+    /// Forgets a defined cluster once its clients are closed.
+    ReleaseCluster(ClusterId),
 }
 
 /// Why a call has no result. The text is for logs and error messages.

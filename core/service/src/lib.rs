@@ -52,6 +52,9 @@
 //! - The host provides the transport (TCP, TLS) of the named cluster. SASL runs inside the client machine. Only clients with
 //!   [`Identity::Service`] get the host's renewed tokens and Kerberos tickets.
 //! - [`Effect::CloseClient`] closes the client's connections after the requests sent before. No input for it follows.
+//! - Each [`Effect::DefineCluster`] is answered by exactly one [`Input::Cluster`], unless it is released first. The host does not
+//!   connect for it. Between a successful answer and [`Effect::ReleaseCluster`], the task may open clients of that cluster; they
+//!   work until they are closed. A definition that has failed needs no release, and releasing an unknown one has no effect.
 //!
 //! ## HTTP
 //! An *exchange* is one request and its response. Its id is unique within a task until that restarts.
@@ -93,6 +96,7 @@
 mod client;
 mod collector;
 mod cx;
+mod definition;
 mod edge;
 mod event;
 mod exchange;
@@ -111,7 +115,8 @@ pub use klamm_wire::{Secret, Str};
 pub use client::{Client, ClientSpec, DEFAULT_CLUSTER, Identity, UnknownCluster};
 pub use collector::{Collected, Collector};
 pub use cx::{Cx, Environment, Instance};
-pub use edge::{CallError, CallId, ClientId, Effect, ExchangeId, Halt, Input};
+pub use definition::{ClusterError, ClusterProperties, DefinedCluster, Definition};
+pub use edge::{CallError, CallId, ClientId, ClusterId, Effect, ExchangeId, Halt, Input};
 pub use event::{Event, Level, Value};
 pub use exchange::{
     Body, Caller, CloseReason, HttpEffect, HttpInput, Proof, RequestHead, ResponseHead, Route,

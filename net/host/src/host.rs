@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, SocketAddr};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::authentication::Authenticator;
+use crate::definitions::Allowed;
 use crate::error::Error;
 use crate::kafka::Cluster;
 use crate::outgoing;
@@ -27,6 +28,7 @@ pub struct Builder<S: Service> {
     name: Str,
     settings: Settings,
     clusters: BTreeMap<Str, Cluster>,
+    allowed: Allowed,
     create: Arc<Create<S>>,
     execute: Arc<Execute<S>>,
 }
@@ -45,6 +47,21 @@ impl<S: Service> Builder<S> {
         self
     }
 
+    /// Allows the untrusted properties of a [defined cluster](klamm_service::Definition) to name files in these directories.
+    /// By default they may name no file.
+    #[must_use]
+    pub fn allow_directories(mut self, directories: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
+        self.allowed.paths.extend(directories.into_iter().map(Into::into));
+        self
+    }
+
+    /// Allows those properties to name the files and URLs that these security settings name. The keys may have prefixes.
+    #[must_use]
+    pub fn allow_resources_in<'a>(mut self, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        pairs.into_iter().for_each(|(key, value)| self.allowed.add_named(key, value));
+        self
+    }
+
     /// Sets the executor of the service's calls. Its futures run on the tokio runtime, so blocking work belongs in
     /// `spawn_blocking`. A cancelled call's future is dropped. Without an executor, each call fails with `NotSent`.
     #[must_use]
@@ -60,7 +77,7 @@ impl<S: Service> Builder<S> {
     /// # Errors
     /// A setting, a file or an address cannot be used. A store that cannot be opened is reported by [`Host::ready`].
     pub async fn start(self) -> Result<Host, Error> {
-        let Self { name, settings, clusters, create, execute } = self;
+        let Self { name, settings, clusters, allowed, create, execute } = self;
         settings.check()?;
         let platform = TokioPlatform::current();
         let authenticator = Authenticator::open(&platform, &settings).await?;
@@ -74,6 +91,7 @@ impl<S: Service> Builder<S> {
             name,
             runtime: Handle::current(),
             clusters: Arc::new(clusters),
+            allowed: Arc::new(allowed),
             client: outgoing::client(&platform, &settings.tls),
             inboxes: inboxes.into_iter().map(Inbox).collect(),
             ready: watch::Sender::new(vec![false; settings.tasks]),
@@ -140,6 +158,7 @@ impl Host {
             name: name.into(),
             settings,
             clusters: BTreeMap::new(),
+            allowed: Allowed::default(),
             create: Arc::new(create),
             execute: Arc::new(move |_| Box::pin(refuse())),
         }

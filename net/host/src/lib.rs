@@ -22,6 +22,7 @@
 
 mod authentication;
 mod body;
+mod definitions;
 mod error;
 mod exchanges;
 mod host;

@@ -10,16 +10,17 @@ use klamm_client::ClientInput;
 use klamm_net_client::http::Client;
 use klamm_net_client::{Platform as _, TokioPlatform};
 use klamm_service::{
-    CallError, CallId, Cx, Effect, Environment, Event, ExchangeId, Halt, HttpInput, Input, Instance, Level,
-    Metrics, Rng, Secret, Service, Store, Str, Timestamp, earliest,
+    CallError, CallId, ClusterError, ClusterId, Cx, Effect, Environment, Event, ExchangeId, Halt, HttpInput,
+    Input, Instance, Level, Metrics, Rng, Secret, Service, Store, Str, Timestamp, earliest,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 
+use crate::definitions::Allowed;
 use crate::error::Error;
 use crate::exchanges::{Arrival, Exchanges};
-use crate::kafka::{Clients, Cluster};
+use crate::kafka::{Clients, Cluster, ClusterKey};
 use crate::server::shutting_down;
 
 pub(crate) type Create<S> = dyn Fn(&mut Cx<'_, <S as Service>::Call>) -> S + Send + Sync;
@@ -33,7 +34,8 @@ pub(crate) enum Mail {
     Part(ExchangeId, HttpInput, Option<OwnedSemaphorePermit>),
     /// Held parts of this exchange can be delivered.
     Resumed(ExchangeId),
-    Token(Str, Secret),
+    Token(ClusterKey, Secret),
+    Defined(ClusterId, Result<Box<Cluster>, ClusterError>),
     Message(usize, Bytes),
     Metrics(oneshot::Sender<Metrics>),
     /// A shutdown begins. `Stop` is due at this time at the latest.
@@ -57,10 +59,6 @@ impl Inbox {
     pub(crate) fn part(&self, id: ExchangeId, part: HttpInput) {
         self.send(Mail::Part(id, part, None));
     }
-
-    pub(crate) async fn closed(&self) {
-        self.0.closed().await;
-    }
 }
 
 /// What the tasks of a host have in common.
@@ -70,6 +68,7 @@ pub(crate) struct Shared {
     /// The runtime that has the sockets.
     pub(crate) runtime: Handle,
     pub(crate) clusters: Arc<BTreeMap<Str, Cluster>>,
+    pub(crate) allowed: Arc<Allowed>,
     pub(crate) client: Client,
     pub(crate) inboxes: Vec<Inbox>,
     /// One flag for each task.
@@ -117,7 +116,7 @@ impl<S: Service> Task<S> {
         let mut environment = Environment::new(instance, rng);
         Self {
             service: create(&mut environment.cx(shared.platform.now(), &mut *store)),
-            clients: Clients::new(&shared.platform, shared.clusters.clone(), inbox),
+            clients: Clients::new(shared.clone(), inbox.clone()),
             exchanges: Exchanges::new(inbox.clone(), shared.client.clone(), shared.runtime.clone()),
             running: JoinSet::new(),
             calls: BTreeMap::new(),
@@ -197,7 +196,12 @@ impl<S: Service> Task<S> {
                 self.deliver_parts(id, part)?;
             }
             Mail::Resumed(id) => self.deliver_parts(id, None)?,
-            Mail::Token(cluster, token) => self.clients.on_token(cluster, token),
+            Mail::Token(cluster, token) => self.clients.on_token(&cluster, token),
+            Mail::Defined(id, result) => {
+                if let Some(result) = self.clients.on_defined(id, result) {
+                    self.deliver(Input::Cluster(id, result))?;
+                }
+            }
             Mail::Message(from, message) => self.deliver(Input::Message(from, message))?,
             Mail::Metrics(reply) => {
                 let mut metrics = Metrics::default();
@@ -233,6 +237,8 @@ impl<S: Service> Task<S> {
                 Effect::OpenClient(id, spec) => performed = self.clients.open(id, spec),
                 Effect::Kafka(id, effect) => performed = self.clients.perform(id, effect),
                 Effect::CloseClient(id) => self.clients.close(id),
+                Effect::DefineCluster(id, properties) => self.clients.define(id, *properties),
+                Effect::ReleaseCluster(id) => self.clients.release(id),
                 Effect::Http(id, effect) => performed = self.exchanges.perform(id, effect),
                 Effect::Call(id, call) => {
                     let execute = self.execute.clone();

@@ -127,6 +127,7 @@ impl Host {
         match delivery {
             Delivery::Wake(task) => self.wake(stage, at(task)),
             Delivery::Kafka(input) => self.on_kafka(stage, process, input),
+            Delivery::Defined(task, id, result) => self.on_defined(stage, at(task), id, result),
             Delivery::Reply(task, id, result) => {
                 if self.task(at(task)).is_some_and(|task| task.calls.remove(&id)) {
                     self.input(stage, at(task), Input::Reply(id, result));
@@ -216,7 +217,11 @@ impl Host {
 
     fn perform(&mut self, stage: &mut Stage, at: TaskRef, effect: Effect<Call>) {
         match effect {
-            Effect::OpenClient(client, spec) => self.open_client(stage, at, client, &spec.cluster),
+            Effect::OpenClient(client, spec) => self.open_client(stage, at, client, &spec),
+            Effect::DefineCluster(id, properties) => self.define_cluster(stage, at, id, &properties),
+            Effect::ReleaseCluster(id) => {
+                self.task(at).into_iter().for_each(|task| _ = task.definitions.remove(&id))
+            }
             Effect::Kafka(client, effect) => self.perform_kafka(stage, at, client, effect),
             Effect::CloseClient(client) => self.close_client(stage, at, client),
             Effect::Http(id, effect) => self.perform_http(stage, at, id, effect),

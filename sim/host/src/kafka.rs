@@ -1,10 +1,10 @@
-//! The connections of a task's Kafka clients.
+//! The clusters that a task defines, and the connections of its Kafka clients.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
 
-use klamm_client::{ClientEffect, ClientInput, NodeRef};
-use klamm_service::{ClientId, Input};
+use klamm_client::{ClientEffect, ClientInput, ClusterConfig, NodeRef};
+use klamm_service::{ClientId, ClientSpec, ClusterError, ClusterId, ClusterProperties, Input, Str};
 use klamm_sim::clients::ClientInput as LinkInput;
 use klamm_sim::network::{Link, Standing};
 use klamm_sim::workload::Stage;
@@ -13,11 +13,76 @@ use klamm_wire::frame::RequestHeader;
 use crate::checker::Observation;
 use crate::state::{Connection, Delivery, Host, TaskRef};
 
+/// How long the host takes at most to read the properties of a cluster.
+const DEFINITION_MS_MAX: u64 = 20;
+
+/// The value of `bootstrap.servers` with which a service defines the simulated cluster of this name.
+pub fn bootstrap_servers(cluster: &str) -> String {
+    format!("{cluster}.cluster:9092")
+}
+
+/// The simulated cluster that properties select. Their other keys have no effect.
+fn selected(stage: &Stage, properties: &ClusterProperties) -> Result<usize, ClusterError> {
+    let is_selected = |name: &Str| match properties.get("bootstrap.servers") {
+        Some(servers) => servers.split(',').any(|server| server.trim() == bootstrap_servers(name)),
+        None => properties.base.as_ref() == Some(name),
+    };
+    let found = stage.clusters().iter().position(|cluster| is_selected(&cluster.name));
+    found.ok_or_else(|| ClusterError::Invalid("bootstrap.servers names no simulated cluster".into()))
+}
+
 impl Host {
-    pub(crate) fn open_client(&mut self, stage: &mut Stage, at: TaskRef, client: ClientId, name: &str) {
-        match (stage.clusters().iter().position(|cluster| *cluster.name == *name), self.task(at)) {
-            (Some(cluster), Some(task)) => _ = task.clients.insert(client, cluster),
-            _ => self.abort(stage, at.process, format!("opens a client of the unknown cluster {name:?}")),
+    pub(crate) fn define_cluster(
+        &mut self,
+        stage: &mut Stage,
+        at: TaskRef,
+        id: ClusterId,
+        properties: &ClusterProperties,
+    ) {
+        self.task(at).into_iter().for_each(|task| _ = task.definitions.insert(id, None));
+        let slot = &mut self.slots[at.process];
+        let result = selected(stage, properties).map(|cluster| {
+            (cluster, Box::new(stage.client_config(cluster, &slot.process.name, &mut slot.random)))
+        });
+        let answered_at = stage.now().after_ms(slot.random.between(0, DEFINITION_MS_MAX));
+        self.post(stage, answered_at, at.process, Delivery::Defined(at.task, id, result));
+    }
+
+    pub(crate) fn on_defined(
+        &mut self,
+        stage: &mut Stage,
+        at: TaskRef,
+        id: ClusterId,
+        result: Result<(usize, Box<ClusterConfig>), ClusterError>,
+    ) {
+        let Some(task) = self.task(at) else { return };
+        if task.definitions.remove(&id).is_some() {
+            task.definitions.extend(result.iter().map(|(cluster, _)| (id, Some(*cluster))));
+            self.input(stage, at, Input::Cluster(id, result.map(|(_, config)| config)));
+        }
+    }
+
+    pub(crate) fn open_client(
+        &mut self,
+        stage: &mut Stage,
+        at: TaskRef,
+        client: ClientId,
+        spec: &ClientSpec,
+    ) {
+        let Some(task) = self.task(at) else { return };
+        let (name, definition) = (&*spec.cluster, spec.definition);
+        let cluster = match definition {
+            Some(id) => task.definitions.get(&id).copied().flatten(),
+            None => stage.clusters().iter().position(|cluster| *cluster.name == *name),
+        };
+        match (cluster, definition) {
+            (Some(cluster), _) => _ = task.clients.insert(client, cluster),
+            (None, None) => {
+                self.abort(stage, at.process, format!("opens a client of the unknown cluster {name:?}"))
+            }
+            (None, Some(_)) => {
+                self.abort(stage, at.process, "opens a client of a cluster that is not defined".into())
+            }
         }
     }
 

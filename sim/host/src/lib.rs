@@ -30,6 +30,7 @@ pub use klamm_sim::workload::{Bug, CheckCode, Cluster, Draw, Stage, Topic, Workl
 
 pub use checker::{ASSERTION, Checker, Ending, Observation, Origin};
 pub use host::host;
+pub use kafka::bootstrap_servers;
 pub use log::{LoggedRecord, committed_records};
 pub use model::{External, Model};
 pub use process::{Process, url};

@@ -46,6 +46,7 @@ impl Host {
                 armed: None,
                 wakes: (Time::default(), 0),
                 clients: BTreeMap::new(),
+                definitions: BTreeMap::new(),
                 exchanges: BTreeMap::new(),
                 calls: BTreeSet::new(),
             });

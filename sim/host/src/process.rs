@@ -173,6 +173,7 @@ impl<S: Service, M: Model<Call = S::Call, Reply = S::Reply>> Task for TypedTask<
             Input::Http(id, part) => Input::Http(id, part),
             Input::Reply(id, result) => Input::Reply(id, result.map(typed)),
             Input::Message(from, message) => Input::Message(from, message),
+            Input::Cluster(id, result) => Input::Cluster(id, result),
             _ => unreachable!("this host creates no other input"),
         };
         self.service.handle(&mut self.environment.cx(now, store), input);
@@ -190,6 +191,8 @@ impl<S: Service, M: Model<Call = S::Call, Reply = S::Reply>> Task for TypedTask<
             Effect::Message(to, message) => Effect::Message(to, message),
             Effect::Observe(event) => Effect::Observe(event),
             Effect::Halt(halt) => Effect::Halt(halt),
+            Effect::DefineCluster(id, properties) => Effect::DefineCluster(id, properties),
+            Effect::ReleaseCluster(id) => Effect::ReleaseCluster(id),
             other => panic!("the simulator does not support the effect {other:?}"),
         };
         effects.map(erase).collect()

@@ -53,6 +53,8 @@ pub(crate) fn effect(stage: &mut Stage, at: TaskRef, effect: &Effect<Call>) {
         Effect::Http(id, HttpEffect::Data(bytes)) => stage.hash(&(id, bytes)),
         Effect::Http(id, effect) => stage.hash(&(id, discriminant(effect))),
         Effect::Call(id, call) => stage.hash(&(id, &call.text)),
+        Effect::DefineCluster(id, it) => stage.hash(&(id, &it.base, &it.trusted, &it.untrusted)),
+        Effect::ReleaseCluster(id) => stage.hash(id),
         Effect::Cancel(id) => stage.hash(id),
         Effect::Message(to, message) => stage.hash(&(to, message)),
         Effect::Observe(event) => return stage.hash(event),
@@ -96,13 +98,20 @@ fn describe_input(input: &Input<Reply>) -> String {
         }
         Input::Reply(id, Ok(reply)) => format!("call {} returns {}", id.0, reply.text),
         Input::Message(from, message) => format!("message of {} bytes from task {from}", message.len()),
+        Input::Cluster(id, Ok(_)) => format!("cluster {} is defined", id.0),
+        Input::Cluster(id, Err(error)) => format!("cluster {} is invalid: {error}", id.0),
         _ => "another input".to_owned(),
     }
 }
 
 fn describe_effect(effect: &Effect<Call>) -> String {
     match effect {
-        Effect::OpenClient(client, spec) => format!("open client {} of cluster {}", client.0, spec.cluster),
+        Effect::OpenClient(client, spec) => {
+            let cluster = spec.definition.map_or_else(|| spec.cluster.to_string(), |id| id.0.to_string());
+            format!("open client {} of cluster {cluster}", client.0)
+        }
+        Effect::DefineCluster(id, _) => format!("define cluster {}", id.0),
+        Effect::ReleaseCluster(id) => format!("release cluster {}", id.0),
         Effect::CloseClient(client) => format!("close client {}", client.0),
         Effect::Kafka(client, effect) => {
             let effect = match effect {

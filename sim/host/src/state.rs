@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use klamm_client::NodeRef;
+use klamm_client::{ClusterConfig, NodeRef};
 use klamm_service::{
-    Bytes, CallError, CallId, ClientId, CloseReason, ExchangeId, Halt, MemoryStore, RequestHead, ResponseHead,
+    Bytes, CallError, CallId, ClientId, CloseReason, ClusterError, ClusterId, ExchangeId, Halt, MemoryStore,
+    RequestHead, ResponseHead,
 };
 use klamm_sim::clients::ClientInput;
 use klamm_sim::clock::{Clock, Time};
@@ -84,6 +85,8 @@ pub(crate) struct TaskState {
     pub(crate) wakes: (Time, u32),
     /// The cluster of each open client.
     pub(crate) clients: BTreeMap<ClientId, usize>,
+    /// The cluster of each definition that is not released; `None` until it is answered.
+    pub(crate) definitions: BTreeMap<ClusterId, Option<usize>>,
     pub(crate) exchanges: BTreeMap<ExchangeId, (usize, Side)>,
     pub(crate) calls: BTreeSet<CallId>,
 }
@@ -173,6 +176,8 @@ pub(crate) enum Timer {
 
 /// Work for a running process. A pause holds it back.
 pub(crate) enum Delivery {
+    /// The answer to a task's definition of a cluster.
+    Defined(usize, ClusterId, Result<(usize, Box<ClusterConfig>), ClusterError>),
     Wake(usize),
     Kafka(ClientInput),
     Reply(usize, CallId, Result<Reply, CallError>),
