@@ -15,10 +15,14 @@ mod definition;
 mod error;
 pub mod framing;
 mod json_schema;
+mod json_text;
 pub mod limits;
 mod model;
 pub mod plain;
 mod protobuf;
+mod solver;
+#[cfg(test)]
+mod test_rng;
 
 pub use bigdecimal::BigDecimal;
 pub use codec::Codec;

@@ -1,33 +1,83 @@
-//! The interface of this format.
+//! Apache Avro.
+//!
+//! A schema is parsed into a [`Graph`] of this module. The tree of `apache-avro` cannot take its place: it has no positions,
+//! loses the order of properties, and rejects schemas that registries hold. The crate validates names, and is a reference in
+//! the tests.
+
+mod binary;
+mod codec;
+mod compatibility;
+mod decode;
+mod encode;
+mod from_json;
+mod from_model;
+mod graph;
+mod logical;
+mod name;
+mod parse;
+mod print;
+#[cfg(test)]
+mod tests;
+mod to_json;
+mod to_model;
 
 use std::sync::Arc;
 
-use crate::{Codec, Incompatibility, ModelOptions, Reference, Schema, SchemaError};
+pub(crate) use from_model::from_model;
+use graph::Graph;
+use parse::Checks;
+use print::Style;
 
+use crate::codec::Codec;
+use crate::definition::{self, Incompatibility, Reference};
+use crate::error::SchemaError;
+
+/// A valid Avro schema.
 #[derive(Debug)]
-pub(crate) enum Parsed {}
-
-impl Parsed {
-    pub(crate) fn new(_: &str, _: &[&Reference]) -> Result<Self, SchemaError> {
-        Err(SchemaError::unsupported("the format is not supported"))
-    }
-    pub(crate) fn text(&self) -> String {
-        match *self {}
-    }
-    pub(crate) fn normalized(&self) -> String {
-        match *self {}
-    }
-    pub(crate) fn name(&self) -> Option<String> {
-        match *self {}
-    }
-    pub(crate) fn incompatibilities(&self, _: &Self) -> Vec<Incompatibility> {
-        match *self {}
-    }
-    pub(crate) fn codec(&self) -> Result<Arc<dyn Codec>, SchemaError> {
-        match *self {}
-    }
+pub(crate) struct Parsed {
+    source: String,
+    graph: Arc<Graph>,
+    /// The graphs of all direct and indirect references.
+    imports: Vec<Arc<Graph>>,
 }
 
-pub(crate) fn from_model(_: &Schema, _: &ModelOptions) -> Result<String, SchemaError> {
-    Err(SchemaError::unsupported("the format is not supported"))
+impl Parsed {
+    pub(crate) fn new(text: &str, references: &[&Reference]) -> Result<Self, SchemaError> {
+        let graph_of = |reference: &&Reference| match reference.definition.parsed() {
+            definition::Parsed::Avro(parsed) => Some(parsed.graph.clone()),
+            _ => None,
+        };
+        let imports: Vec<_> = references.iter().filter_map(graph_of).collect();
+        let graph = Arc::new(parse::parse(text, &imports, Checks::Structure)?);
+        Ok(Self { source: text.into(), graph, imports })
+    }
+
+    /// Validates names and default values, which older parsers did not.
+    pub(crate) fn check_new(&self) -> Result<(), SchemaError> {
+        parse::parse(&self.source, &self.imports, Checks::All).map(drop)
+    }
+
+    pub(crate) fn text(&self) -> String {
+        print::text(&self.graph, Style::Stored)
+    }
+
+    pub(crate) fn normalized(&self) -> String {
+        print::text(&self.graph, Style::Normalized)
+    }
+
+    pub(crate) fn name(&self) -> Option<String> {
+        self.graph[self.graph.root].name.as_ref().map(ToString::to_string)
+    }
+
+    pub(crate) fn incompatibilities(&self, writer: &Self) -> Vec<Incompatibility> {
+        compatibility::incompatibilities(&self.linked(), &writer.linked())
+    }
+
+    pub(crate) fn codec(&self) -> Result<Arc<dyn Codec>, SchemaError> {
+        Ok(Arc::new(codec::AvroCodec::new(self.linked())))
+    }
+
+    fn linked(&self) -> Arc<Graph> {
+        if self.imports.is_empty() { self.graph.clone() } else { Arc::new(self.graph.linked(&self.imports)) }
+    }
 }
