@@ -10,3 +10,13 @@ pub const REFERENCES: usize = 1_000;
 pub const RECORD_DEPTH: usize = 100;
 /// The incompatibilities that one comparison reports.
 pub const INCOMPATIBILITIES: usize = 100;
+/// The work for one comparison of Avro schemas or JSON Schemas, in pairs of types, fields and keywords.
+pub const COMPARISON_STEPS: usize = 2_000_000;
+/// The types in the data model of an Avro schema or a JSON Schema. A named type counts each time that it is used.
+pub const MODEL_TYPES: usize = 100_000;
+/// The size of a full name, a field name or a symbol in Avro.
+pub const AVRO_NAME_BYTES: usize = 1_000;
+/// The values that an Avro record of any size may have. Some values take no bytes.
+pub const AVRO_VALUES: usize = 100_000;
+/// The further values that an Avro record may have for each of its bytes.
+pub const AVRO_VALUES_PER_BYTE: usize = 16;
