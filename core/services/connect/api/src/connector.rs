@@ -5,6 +5,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use dyn_clone::DynClone;
+use klamm_client::producer::ProducerRecord;
 use klamm_service::{Metrics, Timestamp};
 use klamm_wire::Str;
 use serde::{Deserialize, Serialize};
@@ -199,7 +200,7 @@ pub struct Written {
     pub topic: Str,
     /// The partition.
     pub partition: i32,
-    /// The offset.
+    /// The offset, or -1 if the broker has not given one.
     pub offset: i64,
 }
 
@@ -207,12 +208,21 @@ pub struct Written {
 pub trait SourceTask: Machine {
     /// Appends the records that are ready. The worker calls it after each input while it has room, and again as soon as it has room
     /// if the last call gave records. A task reads ahead only a bounded amount, which makes this its backpressure.
+    /// After a retriable error the worker polls again a second later.
     fn poll(&mut self, cx: &mut Cx<'_>, into: &mut Vec<SourceRecord>) -> Result<(), Error>;
 
     /// With `transaction.boundary=connector`: whether the transaction ends after the records of the last poll.
     fn ends_transaction(&mut self) -> bool {
         false
     }
+
+    /// Called once for each record, in the order of polling, when the broker has stored it: under exactly-once, before its transaction
+    /// commits. `written` is `None` for a record that was filtered or skipped. A task ends when one of its transactions is aborted.
+    fn stored(&mut self, _written: Option<&Written>) {}
+
+    /// Called at each commit, after [`SourceTask::stored`] for exactly the records that it covers. The appended records are written
+    /// as they are, without transforms, converters or topic creation: in the same transaction, or else before the offsets.
+    fn before_commit(&mut self, _cx: &mut Cx<'_>, _into: &mut Vec<ProducerRecord>) {}
 
     /// Called once for each record, in the order of polling, when Kafka has acknowledged it or its transaction has committed.
     /// `written` is `None` for a record that was filtered or skipped.
@@ -248,7 +258,8 @@ pub trait SinkTask: Machine {
     /// Reports progress. The worker calls it after each other method, and commits only durable offsets.
     fn progress(&mut self, into: &mut SinkProgress);
 
-    /// These partitions now belong to another task. Records of them that are not durable will be delivered there.
+    /// These partitions now belong to another task. Records of them that are not durable will be delivered there. The task
+    /// reports no more progress for the records that it has taken from them so far.
     fn revoked(&mut self, _cx: &mut Cx<'_>, _partitions: &[(Str, i32)]) -> Result<(), Error> {
         Ok(())
     }

@@ -7,9 +7,11 @@
 #![forbid(unsafe_code)]
 
 mod call;
+pub mod client;
 mod config;
 mod connector;
 mod error;
+pub mod offset_file;
 mod record;
 
 pub use call::{Call, Cx, Input, Payload, Reply};

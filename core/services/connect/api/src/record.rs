@@ -72,7 +72,7 @@ pub struct SourceRecord {
     pub record: Record,
     /// The source partition. Sharing one `Arc` between its records makes comparisons cheap.
     pub partition: Arc<Position>,
-    /// The source offset from which the task continues after this record.
+    /// The source offset from which the task continues after this record. An empty one is not stored.
     pub offset: Position,
 }
 
@@ -112,6 +112,11 @@ impl SourceOffsets {
     /// The offset of a partition.
     pub fn get(&self, partition: &Position) -> Option<&Position> {
         self.0.get(&sorted(partition)).map(|(_, offset)| offset)
+    }
+
+    /// The partition with its fields in the order in which it is stored.
+    pub fn stored_partition(&self, partition: &Position) -> Option<&Position> {
+        self.0.get(&sorted(partition)).map(|(stored, _)| stored)
     }
 
     /// Sets or removes the offset of a partition.
