@@ -1,39 +1,199 @@
-//! The interface of this format.
+//! Protocol Buffers: proto2 and proto3, as text or as a `FileDescriptorProto` in Base64.
+//!
+//! A file has two forms. The *source* is a descriptor with type names and options as they were written; [`print`] turns it into
+//! text. [`link`] resolves it against its imports, for comparing schemas and for reading records. A Base64 descriptor is printed
+//! and parsed again, so every schema has a text.
 
-use std::sync::Arc;
+mod check;
+mod codec;
+mod compatibility;
+mod constant;
+mod decode;
+mod encode;
+mod from_model;
+mod json;
+mod known;
+mod link;
+mod options;
+#[cfg(test)]
+mod pairs;
+mod print;
+mod source;
+#[cfg(test)]
+mod tests;
+mod to_model;
+mod wire;
 
-use crate::{Codec, Incompatibility, ModelOptions, Reference, Schema, SchemaError};
+use std::sync::{Arc, OnceLock};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use prost_reflect::{FileDescriptor, MessageDescriptor};
+use prost_types::FileDescriptorProto;
+
+pub(crate) use from_model::from_model;
+use link::Imports;
+use print::Order;
+
+use crate::{Codec, Incompatibility, Reference, SchemaError, SchemaErrorKind, definition, limits};
+
+/// With more references than this, the linked form is kept only once it is needed. Otherwise a chain of references would take
+/// quadratic memory, because each linked form contains all its imports.
+const REFERENCES_KEPT_LINKED: usize = 8;
 
 #[derive(Debug)]
-pub(crate) enum Parsed {}
+pub(crate) struct Parsed {
+    source: Arc<FileDescriptorProto>,
+    imports: Imports,
+    text: String,
+    linked: OnceLock<FileDescriptor>,
+}
 
 impl Parsed {
-    pub(crate) fn new(_: &str, _: &[&Reference]) -> Result<Self, SchemaError> {
-        Err(SchemaError::unsupported("the format is not supported"))
+    pub(crate) fn new(text: &str, references: &[&Reference]) -> Result<Self, SchemaError> {
+        let imports: Imports = references
+            .iter()
+            .filter_map(|reference| match reference.definition.parsed() {
+                definition::Parsed::Protobuf(it) => Some((reference.name.to_string(), it.source.clone())),
+                _ => None,
+            })
+            .collect();
+        if source::is_base64(text) {
+            let text = source::descriptor_to_text(text, &imports)?;
+            // The caller has never seen the lines of this text.
+            return Self::from_text(&text, imports).map_err(|error| SchemaError { line: None, ..error });
+        }
+        Self::from_text(text, imports)
     }
+
+    fn from_text(text: &str, imports: Imports) -> Result<Self, SchemaError> {
+        let (mut source, lines) = source::parse(text)?;
+        check::file(&mut source).map_err(|problem| lines.locate(problem))?;
+        let file = link::source(&source, &imports).map_err(|problem| lines.locate(problem))?;
+        let text = print::file(&source, Order::Written);
+        if text.len() > limits::SCHEMA_BYTES {
+            let (size, limit) = (text.len(), limits::SCHEMA_BYTES);
+            let message = format!("the schema has {size} bytes when it is formatted; the limit is {limit}");
+            return Err(SchemaError::new(SchemaErrorKind::TooLarge, message));
+        }
+        let linked = if imports.len() <= REFERENCES_KEPT_LINKED { file.into() } else { OnceLock::new() };
+        Ok(Self { source: Arc::new(source), imports, text, linked })
+    }
+
     pub(crate) fn text(&self) -> String {
-        match *self {}
+        self.text.clone()
     }
+
     pub(crate) fn normalized(&self) -> String {
-        match *self {}
+        let (resolved, _) = options::resolved_source(self.linked(), &self.source);
+        print::file(&resolved, Order::Sorted)
     }
-    pub(crate) fn name(&self) -> Option<String> {
-        match *self {}
-    }
-    pub(crate) fn incompatibilities(&self, _: &Self) -> Vec<Incompatibility> {
-        match *self {}
-    }
-    pub(crate) fn codec(&self, _: &[u32]) -> Result<Arc<dyn Codec>, SchemaError> {
-        match *self {}
-    }
+
     pub(crate) fn serialized(&self) -> String {
-        match *self {}
+        STANDARD.encode(link::serialize(self.linked(), &self.source))
     }
-    pub(crate) fn message_indexes(&self, _: &str) -> Option<Vec<u32>> {
-        match *self {}
+
+    pub(crate) fn name(&self) -> Option<String> {
+        self.source.message_type.first().map(|message| qualify(self.source.package(), message.name()))
+    }
+
+    pub(crate) fn incompatibilities(&self, writer: &Self) -> Vec<Incompatibility> {
+        compatibility::compare(self.linked(), writer.linked())
+    }
+
+    pub(crate) fn codec(&self, indexes: &[u32]) -> Result<Arc<dyn Codec>, SchemaError> {
+        let indexes = if indexes.is_empty() { &[0] } else { indexes };
+        // Most clients count the entry types of maps. Java does not if it has the schema as text.
+        let counted = self.message(indexes, true).filter(|message| !message.is_map_entry());
+        let message = counted.or_else(|| self.message(indexes, false)).ok_or_else(|| {
+            SchemaError::invalid(format!("the schema has no message with the indexes {indexes:?}"))
+        })?;
+        Ok(Arc::new(codec::MessageCodec::new(message)))
+    }
+
+    pub(crate) fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
+        let (file, name) = (self.linked(), name.strip_prefix('.').unwrap_or(name));
+        let message = [name.to_owned(), qualify(file.package_name(), name)]
+            .iter()
+            .filter_map(|name| file.parent_pool().get_message_by_name(name))
+            .find(|message| message.parent_file() == *file && !message.is_map_entry())?;
+        message.path().iter().skip(1).step_by(2).map(|&index| u32::try_from(index).ok()).collect()
+    }
+
+    fn message(&self, indexes: &[u32], counts_entries: bool) -> Option<MessageDescriptor> {
+        let (&first, rest) = indexes.split_first()?;
+        rest.iter().try_fold(self.linked().messages().nth(first as usize)?, |parent, &index| {
+            parent.child_messages().filter(|it| counts_entries || !it.is_map_entry()).nth(index as usize)
+        })
+    }
+
+    fn linked(&self) -> &FileDescriptor {
+        let link = || link::source(&self.source, &self.imports).expect("the schema was linked before");
+        self.linked.get_or_init(link)
     }
 }
 
-pub(crate) fn from_model(_: &Schema, _: &ModelOptions) -> Result<String, SchemaError> {
-    Err(SchemaError::unsupported("the format is not supported"))
+/// An error at a path of field numbers and indexes in the file's descriptor.
+#[derive(Debug)]
+struct Problem {
+    path: Vec<i32>,
+    error: SchemaError,
+}
+
+impl Problem {
+    fn invalid(path: &[i32], message: impl Into<String>) -> Self {
+        Self { path: path.to_vec(), error: SchemaError::invalid(message) }
+    }
+
+    fn too_large(path: &[i32], message: impl Into<String>) -> Self {
+        Self { path: path.to_vec(), error: SchemaError::new(SchemaErrorKind::TooLarge, message) }
+    }
+}
+
+/// The path of an element of the repeated descriptor field `tag`.
+fn child(path: &[i32], tag: i32, index: usize) -> Vec<i32> {
+    [path, &[tag, i32::try_from(index).unwrap_or(i32::MAX)]].concat()
+}
+
+fn qualify(scope: &str, name: &str) -> String {
+    if scope.is_empty() { name.to_owned() } else { format!("{scope}.{name}") }
+}
+
+fn simple_name(name: &str) -> &str {
+    name.rsplit('.').next().unwrap_or(name)
+}
+
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(|c: char| !c.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Removes underscores and capitalises the letter after each: a field's default JSON name.
+fn camel_case(name: &str) -> String {
+    let mut words = name.split('_');
+    let first = words.next().unwrap_or_default().to_owned();
+    words.fold(first, |all, word| all + &capitalized(word))
+}
+
+fn capitalized(word: &str) -> String {
+    let mut letters = word.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
+}
+
+/// Field numbers in `descriptor.proto`, for paths.
+mod tag {
+    pub(super) const FILE_PACKAGE: i32 = 2;
+    pub(super) const FILE_IMPORT: i32 = 3;
+    pub(super) const FILE_MESSAGE: i32 = 4;
+    pub(super) const FILE_ENUM: i32 = 5;
+    pub(super) const FILE_SERVICE: i32 = 6;
+    pub(super) const FILE_EXTENSION: i32 = 7;
+    pub(super) const MESSAGE_FIELD: i32 = 2;
+    pub(super) const MESSAGE_NESTED: i32 = 3;
+    pub(super) const MESSAGE_ENUM: i32 = 4;
+    pub(super) const MESSAGE_EXTENSION_RANGE: i32 = 5;
+    pub(super) const MESSAGE_EXTENSION: i32 = 6;
+    pub(super) const MESSAGE_ONEOF: i32 = 8;
+    pub(super) const ENUM_VALUE: i32 = 2;
+    pub(super) const SERVICE_METHOD: i32 = 2;
 }
