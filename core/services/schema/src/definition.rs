@@ -89,11 +89,20 @@ pub struct ModelOptions {
     pub connect_metadata: bool,
     /// Replaces characters that the format does not allow in names, instead of failing.
     pub scrub_names: bool,
+    /// Protobuf: marks an optional field `optional`, so that null is not read back as the default value.
+    pub optional_for_nullables: bool,
+    /// Protobuf: gives an optional primitive a wrapper type such as `google.protobuf.StringValue`, for the same purpose.
+    pub wrapper_for_nullables: bool,
 }
 
 impl Default for ModelOptions {
     fn default() -> Self {
-        Self { connect_metadata: true, scrub_names: false }
+        Self {
+            connect_metadata: true,
+            scrub_names: false,
+            optional_for_nullables: false,
+            wrapper_for_nullables: false,
+        }
     }
 }
 

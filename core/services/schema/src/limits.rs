@@ -20,3 +20,9 @@ pub const AVRO_NAME_BYTES: usize = 1_000;
 pub const AVRO_VALUES: usize = 100_000;
 /// The further values that an Avro record may have for each of its bytes.
 pub const AVRO_VALUES_PER_BYTE: usize = 16;
+/// The nesting of Protobuf messages, and of the value of an option.
+pub const PROTOBUF_DEPTH: usize = 31;
+/// The size of a full name in a Protobuf schema.
+pub const PROTOBUF_NAME_BYTES: usize = 512;
+/// The reserved and extension ranges of one Protobuf message or enum.
+pub const PROTOBUF_RANGES: usize = 1_000;
