@@ -205,6 +205,9 @@ pub struct Written {
 }
 
 /// A task that produces records.
+///
+/// Without transactions, the records that a task has given before it failed are still committed. `stored`, `acknowledged` and
+/// `before_commit` may therefore follow its `Stop`.
 pub trait SourceTask: Machine {
     /// Appends the records that are ready. The worker calls it after each input while it has room, and again as soon as it has room
     /// if the last call gave records. A task reads ahead only a bounded amount, which makes this its backpressure.

@@ -107,7 +107,7 @@ pub enum Report {
     TaskConfigs(Run, Vec<Config>),
     /// An exactly-once task has initialized its producer, and waits for [`Order::Proceed`].
     Initialized(Run),
-    /// A task has used this topic for the first time in this run.
+    /// A task uses this topic. The report is repeated at most every 10 seconds while it does.
     Topic(Run, Str),
     /// An operation has ended: with the offsets that were read, or with an HTTP status and a message.
     Done(Run, Result<Vec<(Position, Position)>, (u16, String)>),

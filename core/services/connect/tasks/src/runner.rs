@@ -1,0 +1,307 @@
+//! The runs on one thread of a worker.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use klamm_connect_api::{Catalog, Config, ConnectorClass, ConnectorType, Cx, Error, Input, TaskId};
+use klamm_service::{Event, Metrics, Timestamp, earliest};
+use klamm_wire::Str;
+
+use crate::connector::ConnectorJob;
+use crate::definition;
+use crate::job::{Job, Launch, Outbox, Stop};
+use crate::operation::{Operation, Request};
+use crate::protocol::{Order, Report, Run, State, Unit};
+use crate::routes::Routes;
+use crate::settings::RunnerSettings;
+use crate::sink::SinkJob;
+use crate::source::SourceJob;
+
+/// Below the 90 seconds after which Kafka's workers give up a REST request.
+const OPERATION_TIMEOUT_MS: i64 = 80_000;
+
+/// Runs connectors, tasks and operations on offsets. A worker has one on each of its threads.
+///
+/// The worker calls [`Runner::drive`] with each input, then gives its orders, and then takes all reports. Each run does a bounded
+/// amount of work for one input, and asks for a `Wake` if it has more.
+#[derive(Clone, Debug)]
+pub struct Runner {
+    settings: Arc<RunnerSettings>,
+    catalog: Catalog,
+    slots: BTreeMap<Run, Slot>,
+    routes: Routes,
+    deadlines: BTreeSet<(Timestamp, Run)>,
+    reports: VecDeque<Report>,
+}
+
+#[derive(Clone, Debug)]
+struct Slot {
+    job: AnyJob,
+    /// For an operation, its connector.
+    unit: Unit,
+    /// Its entry in [`Runner::deadlines`].
+    deadline: Option<Timestamp>,
+    /// When it is dropped, whatever its state.
+    abandon_at: Option<Timestamp>,
+    /// What it ends with, once it is stopping.
+    ending: Option<State>,
+    has_failed: bool,
+}
+
+#[derive(Clone, Debug)]
+enum AnyJob {
+    Connector(ConnectorJob),
+    Source(Box<SourceJob>),
+    Sink(Box<SinkJob>),
+    Operation(Box<Operation>),
+}
+
+impl AnyJob {
+    fn get(&self) -> &dyn Job {
+        match self {
+            Self::Connector(job) => job,
+            Self::Source(job) => &**job,
+            Self::Sink(job) => &**job,
+            Self::Operation(job) => &**job,
+        }
+    }
+
+    fn get_mut(&mut self) -> &mut dyn Job {
+        match self {
+            Self::Connector(job) => job,
+            Self::Source(job) => &mut **job,
+            Self::Sink(job) => &mut **job,
+            Self::Operation(job) => &mut **job,
+        }
+    }
+}
+
+impl Runner {
+    /// A runner without runs. The host must have the cluster of the settings.
+    pub fn new(settings: Arc<RunnerSettings>, catalog: Catalog) -> Self {
+        let (slots, routes, deadlines, reports) = Default::default();
+        Self { settings, catalog, slots, routes, deadlines, reports }
+    }
+
+    /// Gives the runs their share of an input. An input for one of them is consumed, and [`Input::Wake`] takes its place. Any other
+    /// input is left unchanged.
+    pub fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
+        if let Some(run) = self.routes.on_input(input) {
+            self.deliver(cx, run, std::mem::replace(input, Input::Wake));
+        } else if matches!(input, Input::Wake) {
+            let due = self.deadlines.iter().take_while(|(at, _)| *at <= cx.now.monotonic);
+            for run in due.map(|(_, run)| *run).collect::<Vec<_>>() {
+                self.deliver(cx, run, Input::Wake);
+            }
+        }
+    }
+
+    /// Executes an order of the coordinator.
+    pub fn order(&mut self, cx: &mut Cx<'_>, order: Order) {
+        match order {
+            Order::StartConnector { run, name, config } => {
+                self.start(cx, run, Unit::Connector(name), |runner, cx| {
+                    ConnectorJob::new(cx, &runner.settings, &runner.class(&config)?, &config)
+                        .map(AnyJob::Connector)
+                });
+            }
+            Order::StartTask { run, id, connector, config, is_paused } => {
+                let unit = Unit::Task(id.clone());
+                self.start(cx, run, unit, |runner, cx| runner.task(cx, id, connector, config, is_paused));
+            }
+            Order::Pause(run, is_paused) => {
+                if let Some(slot) = self.slots.get_mut(&run).filter(|slot| slot.ending.is_none()) {
+                    slot.job.get_mut().pause(&mut Outbox { run, reports: &mut self.reports }, is_paused);
+                    self.deliver(cx, run, Input::Wake);
+                }
+            }
+            Order::Proceed(run) => {
+                self.slots.get_mut(&run).into_iter().for_each(|slot| slot.job.get_mut().proceed());
+                self.deliver(cx, run, Input::Wake);
+            }
+            Order::Stop(run) => self.stop(cx, run, State::Stopped),
+            Order::Fence { run, name, config, tasks } => {
+                self.operate(cx, run, name, &config, Request::Fence(tasks))
+            }
+            Order::ReadOffsets { run, name, config } => self.operate(cx, run, name, &config, Request::Read),
+            Order::AlterOffsets { run, name, config, offsets } => {
+                self.operate(cx, run, name, &config, Request::Alter(offsets));
+            }
+        }
+    }
+
+    /// The oldest report that the worker has not taken. Until it has taken all, [`Runner::next_deadline`] is in the past.
+    pub fn report(&mut self) -> Option<Report> {
+        self.reports.pop_front()
+    }
+
+    /// When to deliver [`Input::Wake`].
+    pub fn next_deadline(&self) -> Option<Timestamp> {
+        if self.reports.is_empty() { self.deadlines.first().map(|(at, _)| *at) } else { Some(Timestamp(0)) }
+    }
+
+    /// Whether all runs have ended.
+    pub fn is_idle(&self) -> bool {
+        self.slots.is_empty()
+    }
+
+    /// Reports the metrics of the tasks, of their clients, and those that connectors define.
+    pub fn metrics(&self, into: &mut Metrics) {
+        self.slots.values().for_each(|slot| slot.job.get().metrics(into));
+    }
+
+    fn class(&self, config: &Config) -> Result<Arc<dyn ConnectorClass>, Error> {
+        let name = config.get("connector.class").map_or("", |name| name.trim());
+        self.catalog.find(name).cloned().ok_or_else(|| {
+            let supported: Vec<&str> = self.catalog.classes().iter().map(|class| class.name()).collect();
+            Error::config(format!(
+                "The connector class {name} is not supported. This worker has: {}",
+                supported.join(", ")
+            ))
+        })
+    }
+
+    fn task(
+        &self,
+        cx: &mut Cx<'_>,
+        id: TaskId,
+        connector: Config,
+        config: Config,
+        is_paused: bool,
+    ) -> Result<AnyJob, Error> {
+        let class = self.class(&connector)?;
+        let values = definition::parse(&self.settings, &*class, &connector)?;
+        let launch = Launch { settings: self.settings.clone(), class, id, connector, values, config };
+        Ok(match launch.class.connector_type() {
+            ConnectorType::Source => AnyJob::Source(Box::new(SourceJob::new(cx, launch, is_paused))),
+            ConnectorType::Sink => AnyJob::Sink(Box::new(SinkJob::new(cx, launch, is_paused))),
+        })
+    }
+
+    fn operate(&mut self, cx: &mut Cx<'_>, run: Run, name: Str, config: &Config, request: Request) {
+        let class = self.class(config);
+        match class.and_then(|class| request.check(&self.settings, &*class, config).map(|()| class)) {
+            Ok(class) => self.start(cx, run, Unit::Connector(name.clone()), |runner, cx| {
+                let operation = Operation::new(
+                    cx,
+                    runner.settings.clone(),
+                    class.connector_type(),
+                    name,
+                    config,
+                    request,
+                );
+                Ok(AnyJob::Operation(Box::new(operation)))
+            }),
+            Err(error) => self.reports.push_back(Report::Done(run, Err((400, error.message)))),
+        }
+    }
+
+    fn start(
+        &mut self,
+        cx: &mut Cx<'_>,
+        run: Run,
+        unit: Unit,
+        create: impl FnOnce(&Self, &mut Cx<'_>) -> Result<AnyJob, Error>,
+    ) {
+        assert!(!self.slots.contains_key(&run), "{run:?} is started twice");
+        let first = cx.effects.len();
+        let created = create(self, cx);
+        self.routes.on_effects(run, &cx.effects[first..]);
+        match created {
+            Ok(job) => {
+                let is_operation = matches!(job, AnyJob::Operation(_));
+                let abandon_at = is_operation.then(|| cx.now.monotonic.after_ms(OPERATION_TIMEOUT_MS));
+                self.slots.insert(
+                    run,
+                    Slot { job, unit, deadline: None, abandon_at, ending: None, has_failed: false },
+                );
+                self.deliver(cx, run, Input::Start);
+            }
+            Err(error) => {
+                self.routes.close(cx, run);
+                self.reports.push_back(Report::State(run, failed(&error)));
+            }
+        }
+    }
+
+    fn deliver(&mut self, cx: &mut Cx<'_>, run: Run, input: Input) {
+        let Some(slot) = self.slots.get_mut(&run) else { return };
+        let first = cx.effects.len();
+        let result = slot.job.get_mut().handle(cx, &mut Outbox { run, reports: &mut self.reports }, input);
+        self.routes.on_effects(run, &cx.effects[first..]);
+        if let Err(error) = result {
+            return self.fail(cx, run, &error);
+        }
+        if slot.job.get().has_ended() {
+            return self.end(cx, run);
+        }
+        if slot.abandon_at.is_some_and(|at| at <= cx.now.monotonic) {
+            cx.observe(about(Event::warn("abandoned a run that did not end in time"), &slot.unit));
+            slot.ending.get_or_insert_with(|| State::Failed("The operation timed out".into()));
+            return self.end(cx, run);
+        }
+        let deadline = earliest([slot.job.get().next_deadline(), slot.abandon_at]);
+        let previous = std::mem::replace(&mut slot.deadline, deadline);
+        if previous != deadline {
+            previous.inspect(|at| _ = self.deadlines.remove(&(*at, run)));
+            self.deadlines.extend(deadline.map(|at| (at, run)));
+        }
+    }
+
+    fn fail(&mut self, cx: &mut Cx<'_>, run: Run, error: &Error) {
+        let Some(slot) = self.slots.get_mut(&run) else { return };
+        if slot.ending.is_some() {
+            let event = about(Event::warn("a run failed while stopping"), &slot.unit);
+            cx.observe(event.with("reason", error.message.as_str()));
+        }
+        if std::mem::replace(&mut slot.has_failed, true) {
+            return self.end(cx, run);
+        }
+        let state = if matches!(slot.job, AnyJob::Operation(_)) {
+            State::Failed(error.to_string())
+        } else {
+            failed(error)
+        };
+        self.stop(cx, run, state);
+    }
+
+    /// The first reason for a stop is the one that is reported.
+    fn stop(&mut self, cx: &mut Cx<'_>, run: Run, ending: State) {
+        let Some(slot) = self.slots.get_mut(&run) else { return };
+        let (now, timeout_ms) = (cx.now.monotonic, self.settings.stop_timeout_ms);
+        if slot.ending.is_none() || ending != State::Stopped {
+            slot.job
+                .get_mut()
+                .stop(Stop { flush_until: now.after_ms(timeout_ms / 2), has_failed: slot.has_failed });
+        }
+        slot.ending.get_or_insert(ending);
+        slot.abandon_at = earliest([slot.abandon_at, Some(now.after_ms(timeout_ms))]);
+        self.deliver(cx, run, Input::Wake);
+    }
+
+    fn end(&mut self, cx: &mut Cx<'_>, run: Run) {
+        let Some(slot) = self.slots.remove(&run) else { return };
+        slot.deadline.inspect(|at| _ = self.deadlines.remove(&(*at, run)));
+        self.routes.close(cx, run);
+        self.reports.push_back(match (slot.job, slot.ending) {
+            (AnyJob::Operation(operation), None) => Report::Done(run, Ok(operation.into_offsets())),
+            (AnyJob::Operation(_), Some(State::Failed(reason))) => Report::Done(run, Err((500, reason))),
+            (AnyJob::Operation(_), Some(_)) => {
+                Report::Done(run, Err((500, "The operation was cancelled".into())))
+            }
+            (_, ending) => Report::State(run, ending.unwrap_or(State::Stopped)),
+        });
+    }
+}
+
+/// As in Kafka, the trace of a failure begins with the name of the exception.
+fn failed(error: &Error) -> State {
+    State::Failed(format!("{}: {}", error.class, error.message))
+}
+
+fn about(event: Event, unit: &Unit) -> Event {
+    match unit {
+        Unit::Connector(name) => event.with("connector", name.clone()),
+        Unit::Task(id) => event.with("connector", id.connector.clone()).with("task", id.task),
+    }
+}
