@@ -1,7 +1,9 @@
 //! The async clients against an embedded broker.
 
+mod any_broker;
 mod consumer;
 mod errors;
+mod mechanisms;
 #[allow(dead_code, reason = "its main function")]
 #[path = "../../../client/examples/orders.rs"]
 mod orders;
