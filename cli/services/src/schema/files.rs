@@ -43,7 +43,8 @@ pub(super) fn parse(
 ) -> Result<Definition, Failure> {
     let schema = read(file, language)?;
     let parse = |file: &Path, text: &str, known: &[Reference]| {
-        Definition::parse(schema.format, text, known.to_vec()).map_err(|error| {
+        let parsed = Definition::parse(schema.format, text, known.to_vec());
+        parsed.and_then(|parsed| parsed.check_new().map(|()| parsed)).map_err(|error| {
             Failure::new(
                 Exit::Violation,
                 format!("{} is not a valid {} schema", file.display(), schema.format),
