@@ -1,0 +1,120 @@
+//! The context of a handler, and what several handlers need.
+
+use std::borrow::Cow;
+
+use klamm_service::Principal;
+
+use super::request::{Request, Selector};
+use super::response::Response;
+use crate::config::RegistryConfig;
+use crate::error::{ApiError, Code, Result};
+use crate::model::parser::Parser;
+use crate::model::record::Record;
+use crate::model::schema::{Version, VersionJson};
+use crate::model::settings::{Config, Mode};
+use crate::model::state::State;
+use crate::model::subject;
+use crate::permissions::Operation;
+
+/// What handlers read.
+pub(crate) struct Sources<'a> {
+    pub(crate) state: &'a State,
+    pub(crate) parser: &'a mut Parser,
+    pub(crate) config: &'a RegistryConfig,
+    pub(crate) cluster_id: &'a str,
+    /// Set only by an injected bug.
+    pub(crate) skips_compatibility: bool,
+}
+
+pub(crate) struct Call<'a> {
+    pub(super) request: &'a Request,
+    pub(super) state: &'a State,
+    pub(super) parser: &'a mut Parser,
+    pub(super) config: &'a RegistryConfig,
+    pub(super) cluster_id: &'a str,
+    pub(super) skips_compatibility: bool,
+    /// To be written in one transaction, unless the handler fails.
+    pub(super) records: Vec<Record>,
+}
+
+impl<'a> Call<'a> {
+    pub(crate) fn new(request: &'a Request, sources: Sources<'a>) -> Self {
+        let Sources { state, parser, config, cluster_id, skips_compatibility } = sources;
+        Self { request, state, parser, config, cluster_id, skips_compatibility, records: Vec::new() }
+    }
+
+    pub(super) fn may(&self, operation: Operation, name: &str) -> bool {
+        let caller = &self.request.head.caller;
+        self.config.permissions.as_ref().is_none_or(|permissions| permissions.allows(caller, operation, name))
+    }
+
+    pub(super) fn require(&self, operation: Operation, name: &str) -> Result<()> {
+        if self.may(operation, name) {
+            return Ok(());
+        }
+        let principal = self.request.head.caller.principal.clone().unwrap_or_else(Principal::anonymous);
+        let resource = match subject::split(name) {
+            (context, "") => format!("the context '{context}'"),
+            _ => format!("the subject '{name}'"),
+        };
+        Err(Code::Forbidden
+            .because(format!("{principal} lacks the permission '{}' on {resource}.", operation.name())))
+    }
+
+    /// The subject in the path, or the one that it is an alias of. The caller needs the permission on both.
+    pub(super) fn subject(&self, operation: Operation) -> Result<String> {
+        let name = self.request.scope();
+        self.require(operation, &name)?;
+        let alias = self.state.own_config(&name).and_then(|config| config.alias.as_deref());
+        let Some(alias) = alias.filter(|alias| !alias.is_empty()) else { return Ok(name) };
+        let target = subject::qualify(subject::context_of(&name), alias);
+        self.require(operation, &target)?;
+        Ok(target)
+    }
+
+    /// The settings that apply to a scope. They always have a level.
+    pub(super) fn settings(&self, scope: &str) -> Config {
+        let mut settings = self.state.config(scope);
+        settings.compatibility_level.get_or_insert(self.config.compatibility);
+        settings
+    }
+
+    pub(super) fn require_writable(&self, scope: &str) -> Result<()> {
+        if !matches!(self.state.mode(scope), Mode::Readonly | Mode::ReadonlyOverride) {
+            return Ok(());
+        }
+        Err(Code::NotPermitted.because(match subject::split(scope) {
+            (context, "") => format!("Context '{context}' is in read-only mode."),
+            _ => format!("Subject '{scope}' is in read-only mode."),
+        }))
+    }
+
+    /// The selected version of a subject.
+    pub(super) fn version(&self, name: &str, selector: Selector, with_deleted: bool) -> Result<&'a Version> {
+        let is_visible = |version: &&Version| with_deleted || !version.is_deleted;
+        let latest = self.state.versions(name).iter().rfind(is_visible);
+        let latest = latest.ok_or_else(|| ApiError::subject_not_found(name))?;
+        let Selector::Number(number) = selector else { return Ok(latest) };
+        let version = self.state.entry(name, number).map(|(_, version)| version);
+        version.filter(is_visible).ok_or_else(|| ApiError::version_not_found(number))
+    }
+
+    /// The text of a version in the requested `format`.
+    pub(super) fn text<'v>(&mut self, name: &str, version: &'v Version) -> Result<Cow<'v, str>> {
+        let content = &version.schema.content;
+        if content.format == klamm_schema::Format::Protobuf
+            && self.request.text("format") == "serialized"
+            && let Some(serialized) = self.parser.stored(self.state, name, version)?.serialized()
+        {
+            return Ok(serialized.into());
+        }
+        Ok(Cow::Borrowed(&content.text))
+    }
+
+    pub(super) fn show(&mut self, name: &str, version: &Version) -> Result<Response> {
+        let text = self.text(name, version)?;
+        let mut json = VersionJson::new(name, version);
+        json.schema = &text;
+        Ok(Response::json(&json))
+    }
+}

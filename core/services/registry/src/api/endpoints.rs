@@ -1,0 +1,198 @@
+//! The table of all endpoints. The router and the OpenAPI description both derive from it.
+
+use bytes::Bytes;
+use klamm_schema::Format;
+use klamm_service::RequestHead;
+use klamm_service::http::HeaderValue;
+use klamm_service::http::header::{ALLOW, CONTENT_TYPE};
+use serde_json::json;
+
+use super::call::Call;
+use super::request::{Access, Request};
+use super::response::{JSON, Response};
+use super::{compatibility, delete, ids, openapi, register, settings, subjects};
+use crate::error::{Code, Result};
+use crate::model::record::Record;
+use crate::model::subject::{self, DEFAULT_CONTEXT};
+
+#[derive(Debug)]
+pub(crate) struct Endpoint {
+    pub(super) method: &'static str,
+    pub(super) path: &'static str,
+    pub(super) query: &'static [&'static str],
+    pub(crate) access: Access,
+    handler: fn(&mut Call<'_>) -> Result<Response>,
+    pub(super) summary: &'static str,
+    /// The schemas of the request body and of the response body in the description. Empty if there is no body.
+    pub(super) bodies: (&'static str, &'static str),
+}
+
+macro_rules! endpoints {
+    ($(
+        $method:ident $path:literal [$($query:ident)*] => $access:ident $handler:path,
+        $summary:literal, $request:literal -> $response:literal;
+    )*) => {
+        pub(super) static ENDPOINTS: &[Endpoint] = &[$(Endpoint {
+            method: stringify!($method),
+            path: $path,
+            query: &[$(stringify!($query)),*],
+            access: Access::$access,
+            handler: $handler,
+            summary: $summary,
+            bodies: ($request, $response),
+        }),*];
+    };
+}
+
+endpoints! {
+    GET "/" [] => Constant root,
+        "Check that the registry responds", "" -> "Empty";
+    GET "/openapi.json" [] => Constant description,
+        "Get this description", "" -> "Empty";
+    GET "/v1/metadata/id" [] => Read cluster,
+        "Get the cluster id", "" -> "ClusterId";
+    GET "/v1/metadata/version" [] => Constant version,
+        "Get the server version", "" -> "ServerVersion";
+    GET "/schemas/types" [] => Constant types,
+        "List the schema types", "" -> "Names";
+    GET "/schemas" [subjectPrefix deleted latestOnly offset limit] => Read subjects::schemas,
+        "List versions with their schemas", "" -> "Versions";
+    GET "/schemas/ids/{id}" [subject format fetchMaxId] => Immutable ids::schema,
+        "Get a schema by id", "" -> "Schema";
+    GET "/schemas/ids/{id}/schema" [subject format] => Immutable ids::text,
+        "Get the text of a schema by id", "" -> "Text";
+    GET "/schemas/ids/{id}/subjects" [subject deleted offset limit] => Read ids::subjects,
+        "List the subjects that have an id", "" -> "Names";
+    GET "/schemas/ids/{id}/versions" [subject deleted offset limit] => Read ids::versions,
+        "List the versions that have an id", "" -> "SubjectVersions";
+    GET "/schemas/guids/{guid}" [format] => Immutable ids::by_guid,
+        "Get a schema by guid", "" -> "Schema";
+    GET "/schemas/guids/{guid}/ids" [] => Read ids::ids_of_guid,
+        "List the ids of a guid", "" -> "ContextIds";
+    GET "/subjects" [subjectPrefix deleted deletedOnly offset limit] => Read subjects::list,
+        "List subjects", "" -> "Names";
+    POST "/subjects/{subject}" [normalize deleted format] => Read register::look_up,
+        "Look up a schema in a subject", "Submission" -> "Version";
+    DELETE "/subjects/{subject}" [permanent] => Write delete::subject,
+        "Delete a subject", "" -> "Numbers";
+    GET "/subjects/{subject}/metadata" [key value deleted format] => Read subjects::with_metadata,
+        "Get the latest version with given metadata", "" -> "Version";
+    GET "/subjects/{subject}/versions" [deleted deletedOnly offset limit] => Read subjects::versions,
+        "List the versions of a subject", "" -> "Numbers";
+    POST "/subjects/{subject}/versions" [normalize format] => RepeatableWrite register::register,
+        "Register a schema", "Submission" -> "Version";
+    GET "/subjects/{subject}/versions/{version}" [deleted format] => Read subjects::version,
+        "Get a version", "" -> "Version";
+    DELETE "/subjects/{subject}/versions/{version}" [permanent] => Write delete::version,
+        "Delete a version", "" -> "Number";
+    GET "/subjects/{subject}/versions/{version}/schema" [deleted format] => Read subjects::version_text,
+        "Get the text of a version", "" -> "Text";
+    GET "/subjects/{subject}/versions/{version}/referencedby" [offset limit] => Read subjects::referenced_by,
+        "List the ids that refer to a version", "" -> "Numbers";
+    POST "/compatibility/subjects/{subject}/versions" [normalize verbose] => Read compatibility::test_subject,
+        "Test a schema against a subject", "Submission" -> "Verdict";
+    POST "/compatibility/subjects/{subject}/versions/{version}" [normalize verbose] => Read compatibility::test_version,
+        "Test a schema against a version", "Submission" -> "Verdict";
+    GET "/config" [defaultToGlobal] => Read settings::config,
+        "Get the global settings", "" -> "Config";
+    PUT "/config" [] => RepeatableWrite settings::set_config,
+        "Change the global settings", "ConfigChange" -> "ConfigChange";
+    DELETE "/config" [] => Write settings::delete_config,
+        "Delete the global settings", "" -> "Config";
+    GET "/config/{subject}" [defaultToGlobal] => Read settings::config,
+        "Get a subject's settings", "" -> "Config";
+    PUT "/config/{subject}" [] => RepeatableWrite settings::set_config,
+        "Change a subject's settings", "ConfigChange" -> "ConfigChange";
+    DELETE "/config/{subject}" [] => Write settings::delete_config,
+        "Delete a subject's settings", "" -> "Config";
+    GET "/mode" [defaultToGlobal] => Read settings::mode,
+        "Get the global mode", "" -> "Mode";
+    PUT "/mode" [force] => RepeatableWrite settings::set_mode,
+        "Set the global mode", "Mode" -> "Mode";
+    DELETE "/mode" [] => Write settings::delete_mode,
+        "Delete the global mode", "" -> "Mode";
+    GET "/mode/{subject}" [defaultToGlobal] => Read settings::mode,
+        "Get a subject's mode", "" -> "Mode";
+    PUT "/mode/{subject}" [force] => RepeatableWrite settings::set_mode,
+        "Set a subject's mode", "Mode" -> "Mode";
+    DELETE "/mode/{subject}" [] => Write settings::delete_mode,
+        "Delete a subject's mode", "" -> "Mode";
+    GET "/contexts" [offset limit] => Read subjects::contexts,
+        "List contexts", "" -> "Names";
+    DELETE "/contexts/{context}" [] => RepeatableWrite delete::context,
+        "Delete an empty context", "" -> "";
+}
+
+impl Endpoint {
+    /// The response, and the records that must be committed before it is sent.
+    pub(crate) fn execute(&self, mut call: Call<'_>) -> (Response, Vec<Record>) {
+        match (self.handler)(&mut call) {
+            Ok(response) => (response, call.records),
+            Err(error) => (error.into(), Vec::new()),
+        }
+    }
+
+    /// The segments of the path, each with its name if it is a parameter.
+    pub(super) fn segments(&self) -> impl Iterator<Item = (&'static str, Option<&'static str>)> + use<> {
+        let segments = self.path.split('/').filter(|segment| !segment.is_empty());
+        segments.map(|segment| (segment, segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'))))
+    }
+
+    fn matches(&self, path: &[impl AsRef<str>]) -> bool {
+        let mut given = path.iter();
+        let fits = |(segment, parameter): (&str, Option<&str>)| {
+            given.next().is_some_and(|given| parameter.is_some() || given.as_ref() == segment)
+        };
+        self.segments().all(fits) && given.next().is_none()
+    }
+}
+
+/// Finds the endpoint of a request. Every path is also available below `/contexts/{context}`.
+pub(crate) fn route(
+    head: Box<RequestHead>,
+    body: Bytes,
+) -> std::result::Result<(&'static Endpoint, Request), Response> {
+    let segments = head.segments().ok_or_else(|| Code::BadRequest.because("The path is not valid UTF-8."))?;
+    let (context, path) = match &*segments {
+        [first, context, path @ ..] if first == "contexts" && !path.is_empty() => {
+            (subject::context_name(context)?, path)
+        }
+        path => (DEFAULT_CONTEXT.to_owned(), path),
+    };
+    let Some(endpoint) = ENDPOINTS.iter().find(|it| it.method == head.method.as_str() && it.matches(path))
+    else {
+        let allowed: Vec<&str> = ENDPOINTS.iter().filter(|it| it.matches(path)).map(|it| it.method).collect();
+        if allowed.is_empty() {
+            return Err(Code::NotFound.because("HTTP 404 Not Found").into());
+        }
+        let allowed = HeaderValue::try_from(allowed.join(", ")).expect("methods are ASCII");
+        return Err(Response::from(Code::MethodNotAllowed.because("HTTP 405 Method Not Allowed"))
+            .header(ALLOW, allowed));
+    };
+    let arguments =
+        endpoint.segments().zip(path).filter_map(|((_, name), value)| Some((name?, value.to_string())));
+    let arguments = arguments.collect();
+    Ok((endpoint, Request { head, body, context, arguments, declared: endpoint.query }))
+}
+
+fn root(_: &mut Call<'_>) -> Result<Response> {
+    Ok(Response::json(&json!({})))
+}
+
+fn description(_: &mut Call<'_>) -> Result<Response> {
+    Ok(Response::json(&openapi::describe(ENDPOINTS)).header(CONTENT_TYPE, HeaderValue::from_static(JSON)))
+}
+
+fn cluster(call: &mut Call<'_>) -> Result<Response> {
+    let clusters =
+        json!({"kafka-cluster": call.cluster_id, "schema-registry-cluster": &*call.config.group_id});
+    Ok(Response::json(&json!({"id": "", "scope": {"path": [], "clusters": clusters}})))
+}
+
+fn version(_: &mut Call<'_>) -> Result<Response> {
+    Ok(Response::json(&json!({"version": env!("CARGO_PKG_VERSION"), "commitId": "unknown"})))
+}
+
+fn types(_: &mut Call<'_>) -> Result<Response> {
+    Ok(Response::json(&Format::ALL.iter().map(|format| format.name()).collect::<Vec<_>>()))
+}

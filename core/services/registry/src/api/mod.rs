@@ -1,0 +1,21 @@
+//! The HTTP API. A handler reads the state, and returns a response and the records that must be written before it is sent.
+
+mod call;
+mod compatibility;
+mod delete;
+mod endpoints;
+mod ids;
+mod openapi;
+mod register;
+mod request;
+mod response;
+mod settings;
+mod subjects;
+mod submission;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use call::{Call, Sources};
+pub(crate) use endpoints::{Endpoint, route};
+pub(crate) use request::{Access, Request};
+pub(crate) use response::Response;
