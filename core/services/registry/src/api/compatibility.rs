@@ -14,6 +14,7 @@ use crate::permissions::Operation;
 pub(super) fn test_subject(call: &mut Call<'_>) -> Result<Response> {
     let name = call.subject(Operation::Read)?;
     let new = Submission::read(call, name)?;
+    new.definition.check_new()?;
     let problems = with_level(call, &new);
     Ok(verdict(call, &problems))
 }
@@ -26,6 +27,7 @@ pub(super) fn test_version(call: &mut Call<'_>) -> Result<Response> {
         found => Some(found?),
     };
     let new = Submission::read(call, name)?;
+    new.definition.check_new()?;
     let version = version.filter(|version| is_in_group(&new, version));
     let problems = version.map(|version| compare(call, &new, version)).unwrap_or_default();
     Ok(verdict(call, &problems))
@@ -66,7 +68,9 @@ fn compare(call: &mut Call<'_>, new: &Submission, version: &Version) -> Vec<Stri
     let old = match call.parser.stored(call.state, &new.subject, version) {
         Ok(old) => old,
         Err(error) => {
-            return vec![format!("Version {number} cannot be parsed, so only the level NONE passes: {error}")];
+            return vec![format!(
+                "Version {number} cannot be parsed, so only the level NONE passes: {error}"
+            )];
         }
     };
     let directions = [

@@ -74,6 +74,7 @@ fn append(call: &mut Call<'_>, new: &Submission) -> Result<Version> {
             Code::InvalidSchema.because(format!("Invalid version {given}: the next version is {number}."))
         );
     }
+    new.definition.check_new()?;
     require_live_references(call, new)?;
     let problems = compatibility::with_level(call, new);
     if !problems.is_empty() && !call.skips_compatibility {
