@@ -1,0 +1,173 @@
+//! Compares what the clients were told with each other, and at the end with the topic.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use klamm_service::{DEFAULT_CLUSTER, Event, Halt};
+use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, committed_records};
+use serde_json::Value;
+
+use super::client::{SHARED, instance_name};
+use super::sample;
+use crate::support::{ERROR, event, field};
+
+pub(super) const TOPIC: &str = "_schemas";
+
+pub(super) const ID: CheckCode = CheckCode::new("ID", "an id has named two different schemas");
+pub(super) const REISSUED: CheckCode =
+    CheckCode::new("REISSUED", "the topic has one id for two schemas, or two ids for one schema");
+pub(super) const MISSING: CheckCode =
+    CheckCode::new("MISSING", "an acknowledged registration is not in the registry");
+pub(super) const LEVEL: CheckCode =
+    CheckCode::new("LEVEL", "the versions of a subject violate its compatibility level");
+pub(super) const UNSEEN: CheckCode = CheckCode::new("UNSEEN", "a client did not read its own write");
+
+/// The id and the schema of each version, by subject and version number.
+type Versions = BTreeMap<(String, i64), (i64, u64)>;
+
+#[derive(Debug, Default)]
+pub(super) struct RegistryChecker {
+    is_transitive: bool,
+    /// The schema that clients were given for each id.
+    schemas: BTreeMap<i64, u64>,
+    /// In the shared subjects, where nothing is deleted.
+    acknowledged: Versions,
+    /// The clients whose last registration began after the faults.
+    began_after_faults: BTreeSet<Origin>,
+    /// The instances that have not registered a new schema since the faults.
+    unproven: BTreeSet<i64>,
+}
+
+impl RegistryChecker {
+    pub(super) fn new(instances: u32, is_transitive: bool) -> Self {
+        Self { is_transitive, unproven: (0..instances.into()).collect(), ..Self::default() }
+    }
+
+    fn on_id(&mut self, stage: &mut Stage, id: i64, schema: u64) {
+        if let Some(other) = self.schemas.insert(id, schema).filter(|other| *other != schema) {
+            stage.violate(
+                ID,
+                format!("id-{id}"),
+                format!("it has named schema {other}, and now names schema {schema}"),
+            );
+        }
+    }
+
+    fn on_registered(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
+        let (id, schema) = (field(event, "id"), field(event, "schema").unsigned_abs());
+        if !self.schemas.contains_key(&id) && self.began_after_faults.contains(origin) {
+            self.unproven.remove(&field(event, "instance"));
+        }
+        self.on_id(stage, id, schema);
+        let (subject, version) = (event.text("subject").unwrap_or_default(), field(event, "version"));
+        if subject.starts_with(SHARED)
+            && let Some((_, other)) = self.acknowledged.insert((subject.to_owned(), version), (id, schema))
+            && other != schema
+        {
+            stage.violate(
+                MISSING,
+                subject,
+                format!("version {version} was acknowledged for schemas {other} and {schema}"),
+            );
+        }
+    }
+
+    /// The versions in the topic. Checks the ids of all records that compaction has left.
+    fn read_topic(&mut self, stage: &mut Stage) -> Versions {
+        let (mut versions, mut schemas, mut ids) = (Versions::new(), BTreeMap::new(), BTreeMap::new());
+        for record in committed_records(stage, DEFAULT_CLUSTER, TOPIC).expect("the run has waited for it") {
+            let parse = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).expect("records are JSON");
+            let key = parse(&record.key.expect("records have keys"));
+            let Some(value) = record.value.as_deref().map(parse).filter(|_| key["keytype"] == "SCHEMA")
+            else {
+                continue;
+            };
+            let subject = key["subject"].as_str().expect("a subject").to_owned();
+            let (id, schema) =
+                (value["id"].as_i64().expect("an id"), sample::number(&value).expect("a sample"));
+            if let Some(other) = schemas.insert(id, schema).filter(|other| *other != schema) {
+                stage.violate(
+                    REISSUED,
+                    format!("id-{id}"),
+                    format!("it was issued for schemas {other} and {schema}"),
+                );
+            }
+            self.on_id(stage, id, schema);
+            if subject.starts_with(SHARED) {
+                if let Some(other) = ids.insert(schema, id).filter(|other| *other != id) {
+                    stage.violate(
+                        REISSUED,
+                        format!("id-{id}"),
+                        format!("schema {schema} already had the id {other}"),
+                    );
+                }
+                versions.insert((subject, key["version"].as_i64().expect("a version")), (id, schema));
+            }
+        }
+        versions
+    }
+
+    fn check_levels(&self, stage: &mut Stage, versions: &Versions) {
+        for (place @ (subject, version), (_, schema)) in versions {
+            let earlier = versions.range(..place).rev().take_while(|((other, _), _)| other == subject);
+            let mut compared = earlier.take(if self.is_transitive { usize::MAX } else { 1 });
+            if let Some(((_, old), _)) =
+                compared.find(|(_, (_, other))| !sample::are_compatible(*schema, *other))
+            {
+                return stage.violate(
+                    LEVEL,
+                    subject,
+                    format!("version {version} is incompatible with version {old}"),
+                );
+            }
+        }
+    }
+}
+
+impl Checker for RegistryChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        if let Observation::Ended(Ending::Halted(Halt::Failed(reason))) = observation {
+            stage.violate(ERROR, origin, format!("it has stopped: {reason}"));
+        }
+        let Some(event) = event(stage, origin, observation) else { return };
+        match event.name {
+            "registering" if stage.is_healed() => _ = self.began_after_faults.insert(origin.clone()),
+            "registered" => self.on_registered(stage, origin, event),
+            "read" => self.on_id(stage, field(event, "id"), field(event, "schema").unsigned_abs()),
+            "missed a write" => {
+                let text = |key| event.text(key).unwrap_or_default();
+                let (subject, version) = (text("subject"), field(event, "version"));
+                stage.violate(
+                    UNSEEN,
+                    text("instance"),
+                    format!("it lacks the acknowledged version {version} of {subject}"),
+                );
+            }
+            _ => {}
+        }
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        if let Some(index) = self.unproven.first() {
+            return Some(format!(
+                "{} has not registered a new schema since the faults",
+                instance_name(*index as u32)
+            ));
+        }
+        let is_complete = committed_records(stage, DEFAULT_CLUSTER, TOPIC).is_some();
+        (!is_complete).then(|| format!("{TOPIC} has no complete replica"))
+    }
+
+    fn check(&mut self, stage: &mut Stage) {
+        let versions = self.read_topic(stage);
+        let is_lost =
+            |(place, expected): &(&(String, i64), &(i64, u64))| versions.get(place) != Some(expected);
+        if let Some(((subject, version), (id, _))) = self.acknowledged.iter().find(is_lost) {
+            stage.violate(
+                MISSING,
+                subject,
+                format!("the acknowledged version {version} with id {id} is not in the topic"),
+            );
+        }
+        self.check_levels(stage, &versions);
+    }
+}

@@ -1,0 +1,96 @@
+//! Instances of the schema registry, and HTTP clients that register, read and delete schemas through all of them.
+
+mod checker;
+mod client;
+mod sample;
+
+use klamm_core::config::Config;
+use klamm_registry::{CompatibilityLevel, Registry, RegistryConfig, RegistryFlaw};
+use klamm_service::DEFAULT_CLUSTER;
+use klamm_sim::random::Stream;
+use klamm_sim::workload::Activity;
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Process, Stage, Topic, Workload, host};
+
+use crate::support::{ERROR, start_time};
+use checker::{ID, LEVEL, MISSING, REISSUED, RegistryChecker, TOPIC, UNSEEN};
+use client::{HttpClient, instance_name};
+
+macro_rules! bugs {
+    ($($flaw:ident $name:literal $description:literal,)*) => {
+        const BUGS: &[Bug] = &[$(Bug::new($name, $description)),*];
+        const FLAWS: &[RegistryFlaw] = &[$(RegistryFlaw::$flaw),*];
+    };
+}
+
+bugs! {
+    IdFromStaleRead "id-from-stale-read" "the leader issues ids before it has read the topic to its end",
+    DeposedLeaderWrites "deposed-leader-writes" "a deposed leader keeps writing, and is not fenced",
+    AcknowledgedBeforeCommit "acknowledged-before-commit" "a write is acknowledged before it is committed",
+    DeletedIdReused "deleted-id-reused" "the id of a permanently deleted schema is issued again",
+    CompatibilityCheckedOnce "compatibility-checked-once" "a registration that had to wait is not checked again",
+    ReadWithoutCatchUp "read-without-catch-up" "an instance answers reads before it has caught up",
+    ProducerNotReplaced "producer-not-replaced" "the leader does not replace a producer that has failed",
+}
+
+pub(crate) struct Registries;
+
+impl Workload for Registries {
+    fn name(&self) -> &str {
+        "registry"
+    }
+
+    fn description(&self) -> &str {
+        "schema registries that elect a leader, and clients that register, read and delete schemas"
+    }
+
+    fn checks(&self) -> &[CheckCode] {
+        &[ID, REISSUED, MISSING, LEVEL, UNSEEN, ERROR]
+    }
+
+    fn bugs(&self) -> &[Bug] {
+        BUGS
+    }
+
+    /// Either the registry creates its topic, or that exists and is compacted many times in a run.
+    fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
+        let cluster = Cluster::new(DEFAULT_CLUSTER);
+        if draw.between(0, 2) == 0 {
+            return vec![cluster];
+        }
+        let topic = Topic::new(TOPIC, 1)
+            .config("cleanup.policy", "compact")
+            .config("segment.ms", draw.between(300, 2_000))
+            .config("min.cleanable.dirty.ratio", "0.1");
+        vec![cluster.topic(topic)]
+    }
+
+    fn configure(&self, _: &mut Stream, config: &mut Config) {
+        config.cleaner_backoff_ms = 500;
+    }
+
+    fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
+        let mut config = RegistryConfig::default();
+        config.flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| *flaw);
+        let is_transitive = stage.draw().between(0, 3) == 0;
+        if is_transitive {
+            config.compatibility = CompatibilityLevel::FullTransitive;
+        }
+        config.session_timeout_ms = stage.draw().between(600, 2_000);
+        config.rebalance_timeout_ms = 2_000;
+        config.read_timeout_ms = stage.draw().between(100, 1_000);
+        config.request_timeout_ms = stage.draw().between(1_500, 6_000);
+        let (instances, mut processes) = (stage.draw().between(2, 3), Vec::new());
+        for index in 0..instances {
+            let mut config = config.clone();
+            config.is_eligible = index < 2 || stage.draw().between(0, 1) == 0;
+            let process = Process::new(instance_name(index), move |cx| Registry::new(cx, config.clone()));
+            processes.push(process.listening().starting_at(start_time(stage, index)));
+        }
+        let pause_ms = *stage.draw().random.pick(&[100, 300, 600]);
+        for index in 0..stage.draw().records(3, 5) {
+            let create = move |_: &mut klamm_service::Cx<'_, ()>| HttpClient::new(index, instances, pause_ms);
+            processes.push(Process::new(format!("client-{index}"), create).without_faults());
+        }
+        host(stage, processes, RegistryChecker::new(instances, is_transitive))
+    }
+}
