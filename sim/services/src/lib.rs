@@ -10,6 +10,8 @@ mod groups;
 mod members;
 mod ownership;
 mod reader;
+#[cfg(feature = "registry")]
+mod registry;
 mod shares;
 mod support;
 
@@ -26,5 +28,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(admin::Admins),
         Arc::new(shares::Shares),
         Arc::new(copier::Copier),
+        #[cfg(feature = "registry")]
+        Arc::new(registry::Registries),
     ]
 }
