@@ -1,17 +1,17 @@
 //! The configuration of a worker, under the keys of Kafka's `WorkerConfig` and `DistributedConfig`.
 
 use std::fmt;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use klamm_client::admin::NewTopic;
-use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
+use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
+use klamm_connect_tasks::{Mode, RunnerSettings};
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_wire::{Secret, Str};
 
 use crate::flaw::WorkerFlaw;
 
-const STORES: [&str; 3] = ["config", "status", "offset"];
+const STORES: [&str; 2] = ["config", "status"];
 /// The algorithms for session keys and signatures.
 pub(crate) const ALGORITHMS: &[&str] = &["HmacSHA256", "HmacSHA384", "HmacSHA512"];
 
@@ -59,8 +59,8 @@ impl DeclaredConnector {
 pub struct WorkerConfig {
     /// The cluster of the worker's group, its internal topics and its tasks.
     pub cluster: Str,
-    /// What connectors may use.
-    pub access: Access,
+    /// The settings of the tasks. Its cluster is replaced by the worker's.
+    pub runner: RunnerSettings,
     /// The connectors of standalone mode, or of a dedicated cluster.
     pub connectors: Vec<DeclaredConnector>,
     /// Whether the host authenticates requests. Workers then send their signed requests to paths below `/internal`, which the
@@ -70,9 +70,8 @@ pub struct WorkerConfig {
     pub log_level: Str,
     /// An injected bug.
     pub flaw: Option<WorkerFlaw>,
-    pub(crate) properties: Arc<Config>,
+    properties: Config,
     pub(crate) distributed: Option<Distributed>,
-    pub(crate) is_exactly_once: bool,
     pub(crate) providers: Vec<String>,
     pub(crate) masks_secrets: bool,
     pub(crate) tracks_topics: bool,
@@ -87,7 +86,6 @@ pub(crate) struct Distributed {
     pub(crate) group_id: Str,
     pub(crate) config_topic: NewTopic,
     pub(crate) status_topic: NewTopic,
-    pub(crate) offset_topic: NewTopic,
     pub(crate) session_timeout_ms: u32,
     pub(crate) heartbeat_interval_ms: u32,
     pub(crate) rebalance_timeout_ms: u32,
@@ -110,8 +108,7 @@ impl WorkerConfig {
     pub fn distributed(properties: &Config, key_seed: [u8; 32]) -> Result<Self, ConfigError> {
         let settings = distributed_definition().parse(properties)?;
         let distributed = Distributed::new(properties, &settings, key_seed)?;
-        let is_exactly_once = settings.is("exactly.once.source.support", "enabled");
-        Ok(Self { distributed: Some(distributed), is_exactly_once, ..Self::common(properties)? })
+        Ok(Self { distributed: Some(distributed), ..Self::common(properties, Mode::Distributed)? })
     }
 
     /// A worker without a group, which keeps configurations and statuses in memory.
@@ -119,17 +116,25 @@ impl WorkerConfig {
     /// # Errors
     /// A property is missing or invalid.
     pub fn standalone(properties: &Config) -> Result<Self, ConfigError> {
-        let key = "exactly.once.source.support";
-        if properties.get(key).is_some_and(|value| !value.trim().eq_ignore_ascii_case("disabled")) {
-            return Err(ConfigError::new(key, format!("{key} requires distributed mode")));
-        }
-        Self::common(properties)
+        Self::common(properties, Mode::Standalone)
     }
 
-    /// The keys that the worker itself reads, without those of its tasks and of the host.
-    pub fn keys() -> Vec<String> {
-        let definitions = [common_definition(), distributed_definition()];
-        definitions.iter().flat_map(ConfigDef::keys).map(|key| key.name.clone()).collect()
+    /// Selects the keys that a worker reads in either mode, without those of the host and of the connection to Kafka.
+    pub fn known_keys() -> impl Fn(&str) -> bool {
+        let runner = [Mode::Standalone, Mode::Distributed].map(RunnerSettings::definition);
+        let definitions = [common_definition(), distributed_definition()].into_iter().chain(runner);
+        let keys: Vec<String> = definitions.flat_map(|it| it.keys().to_vec()).map(|key| key.name).collect();
+        let prefixes = ["config.storage.", "status.storage.", "config.providers."];
+        move |key| {
+            keys.iter().any(|known| known == key)
+                || prefixes.iter().any(|prefix| key.starts_with(prefix))
+                || RunnerSettings::accepts(key)
+        }
+    }
+
+    /// The properties from which it was read. They may contain secrets.
+    pub fn properties(&self) -> &Config {
+        &self.properties
     }
 
     /// `task.shutdown.graceful.timeout.ms`. A worker needs a few seconds more to stop.
@@ -137,7 +142,7 @@ impl WorkerConfig {
         self.stop_timeout_ms
     }
 
-    fn common(properties: &Config) -> Result<Self, ConfigError> {
+    fn common(properties: &Config, mode: Mode) -> Result<Self, ConfigError> {
         let settings = common_definition().parse(properties)?;
         let backoff_ms = (
             number(&settings, "klamm.auto.restart.backoff.ms"),
@@ -145,14 +150,13 @@ impl WorkerConfig {
         );
         Ok(Self {
             cluster: DEFAULT_CLUSTER.into(),
-            access: Access::default(),
+            runner: RunnerSettings::from_properties(properties, mode)?,
             connectors: Vec::new(),
             is_authenticated: false,
             log_level: "INFO".into(),
             flaw: None,
-            properties: Arc::new(properties.clone()),
+            properties: properties.clone(),
             distributed: None,
-            is_exactly_once: false,
             providers: settings.list("config.providers").into_iter().map(str::to_owned).collect(),
             masks_secrets: settings.boolean("klamm.mask.enable"),
             tracks_topics: settings.boolean("topic.tracking.enable"),
@@ -166,9 +170,9 @@ impl WorkerConfig {
 impl Distributed {
     fn new(properties: &Config, settings: &Settings, key_seed: [u8; 32]) -> Result<Self, ConfigError> {
         let text = |key| settings.text(key).unwrap_or_default();
-        let [config_topic, status_topic, offset_topic] =
-            STORES.map(|store| topic(properties, settings, store));
-        let [config, status, offset] = [&config_topic.name, &status_topic.name, &offset_topic.name];
+        let [config_topic, status_topic] = STORES.map(|store| topic(properties, settings, store));
+        let offset = properties.get("offset.storage.topic").map_or("", |name| name.trim());
+        let (config, status) = (&*config_topic.name, &*status_topic.name);
         if config == status || config == offset || status == offset {
             let message = "config.storage.topic, status.storage.topic and offset.storage.topic must differ";
             return Err(ConfigError::new("config.storage.topic", message));
@@ -177,7 +181,6 @@ impl Distributed {
             group_id: text("group.id").into(),
             config_topic,
             status_topic,
-            offset_topic,
             session_timeout_ms: number(settings, "session.timeout.ms"),
             heartbeat_interval_ms: number(settings, "heartbeat.interval.ms"),
             rebalance_timeout_ms: number(settings, "rebalance.timeout.ms"),
@@ -211,7 +214,7 @@ impl Distributed {
 
 fn topic(properties: &Config, settings: &Settings, store: &str) -> NewTopic {
     let prefix = format!("{store}.storage.");
-    let own = ["topic", "partitions", "replication.factor", "cleanup.policy", "file.filename"];
+    let own = ["topic", "partitions", "replication.factor", "cleanup.policy"];
     let configs = properties.iter().filter_map(|(key, value)| {
         let name = key.strip_prefix(&prefix).filter(|name| !own.contains(name))?;
         Some((name.into(), value.trim().into()))
@@ -279,7 +282,6 @@ fn distributed_definition() -> ConfigDef {
     let keys = [
         name("group.id", "The group of the workers."),
         count("status.storage.partitions", ConfigType::Int, "5"),
-        count("offset.storage.partitions", ConfigType::Int, "25"),
         duration("session.timeout.ms", 1, "10000", "When a silent worker leaves the group."),
         duration("heartbeat.interval.ms", 1, "3000", "The time between heartbeats."),
         duration("rebalance.timeout.ms", 1, "60000", "How long a rebalance waits for a worker."),

@@ -10,7 +10,7 @@ pub enum WorkerFlaw {
     TasksStartUnfenced,
     /// A worker that has lost its membership keeps running its connectors and tasks.
     LostWorkerKeepsTasks,
-    /// A worker starts no task and serves no write while one of its connectors has not finished starting (KAFKA-9374).
+    /// A worker handles no request while one of its connectors has not finished starting (KAFKA-9374).
     HungConnectorBlocksWorker,
 }
 

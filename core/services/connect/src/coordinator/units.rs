@@ -1,0 +1,369 @@
+//! Brings each connector and task that this worker owns to the state that the config topic asks for.
+
+use klamm_connect_api::{Config, Cx, Reply};
+use klamm_connect_tasks::{Order, Report, Run, State, Unit};
+use klamm_service::{CallError, CallId, Event, Timestamp};
+use klamm_wire::Str;
+
+use super::events::CatchUp;
+use super::jobs::Chore;
+use super::runs::{Lookup, Owner};
+use super::{Coordinator, Timer};
+use crate::calls::Resolved;
+use crate::config::TargetState;
+use crate::secrets::{self, Mask};
+use crate::storage::{Status, UnitState};
+use crate::unit::{connector_of, tasks_of};
+use crate::validation::{class_of, definition};
+
+const LOOKUP_TIMEOUT_MS: i64 = 30_000;
+/// A runner abandons a run at `task.shutdown.graceful.timeout.ms`. If it has not said so this much later, its thread is blocked.
+pub(super) const STOP_SLACK_MS: i64 = 1_000;
+
+/// | from | to | when |
+/// |---|---|---|
+/// | idle | resolving | the unit should run, and may start |
+/// | resolving | running | the config providers have answered |
+/// | resolving, running | failed | an error |
+/// | running | stopping | the unit is revoked, outdated, or restarts |
+/// | resolving, failed | idle | the same |
+/// | stopping | idle | the run has ended, or its time is over |
+/// | failed | idle | the backoff of an automatic restart is over |
+#[derive(Clone, Debug, Default)]
+enum Phase {
+    #[default]
+    Idle,
+    Resolving(Lookup, Timestamp),
+    Running {
+        run: Run,
+        is_paused: bool,
+        since: Timestamp,
+    },
+    Stopping(Run, Timestamp),
+    Failed(Option<Timestamp>),
+}
+
+/// A connector or task that this worker owns, or has not finished stopping.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Slot {
+    phase: Phase,
+    /// The version of the configuration that it runs.
+    version: i64,
+    /// The failures in a row.
+    failures: u32,
+    values: Resolved,
+    pub(super) restarts: bool,
+    /// What was last published.
+    pub(super) status: Option<Status>,
+    /// Of a connector that runs, with their variables unresolved.
+    pub(super) task_configs: Option<Vec<Config>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Wanted {
+    version: i64,
+    target: TargetState,
+    runs: bool,
+}
+
+impl Slot {
+    pub(super) fn is_starting_connector(&self) -> bool {
+        matches!(self.phase, Phase::Running { .. }) && self.task_configs.is_none()
+    }
+}
+
+impl Coordinator {
+    pub(super) fn reconcile(&mut self, cx: &mut Cx<'_>, name: &Str) {
+        let mut units: Vec<Unit> = self.slots.range(tasks_of(name)).map(|(unit, _)| unit.clone()).collect();
+        units.push(Unit::Connector(name.clone()));
+        let is_new = |unit: &Unit| !self.slots.contains_key(unit) && self.group.owns(unit);
+        units.extend(self.configs.task_ids(name).map(Unit::Task).filter(is_new));
+        units.into_iter().for_each(|unit| self.reconcile_unit(cx, unit));
+        if self.shutdown.is_some() {
+            return;
+        }
+        if self.unpublished_tasks(name).is_some() {
+            self.start_chore(cx, Chore::PublishTasks(name.clone()));
+        }
+        // The rebalance after a commit gives the previous generation the time to stop in order.
+        let is_due = self
+            .configs
+            .connectors
+            .get(name)
+            .is_some_and(|it| !it.tasks.is_empty() && self.group.has_seen(it.tasks_version));
+        let is_concerned = self.group.is_leader() || self.slots.range(tasks_of(name)).next().is_some();
+        if is_due && is_concerned && self.awaits_fencing(name) {
+            self.start_chore(cx, Chore::Fence(name.clone()));
+        }
+    }
+
+    /// The task configurations of a connector that runs here, unless the config topic has them.
+    pub(super) fn unpublished_tasks(&self, name: &Str) -> Option<&Vec<Config>> {
+        let unit = Unit::Connector(name.clone());
+        let slot = self.slots.get(&unit).filter(|slot| self.is_current(&unit, slot))?;
+        slot.task_configs.as_ref().filter(|tasks| self.configs.needs_tasks(name, tasks))
+    }
+
+    pub(super) fn restart(&mut self, unit: &Unit, only_failed: bool) {
+        if let Some(slot) =
+            self.slots.get_mut(unit).filter(|it| !only_failed || matches!(it.phase, Phase::Failed(_)))
+        {
+            (slot.restarts, slot.failures) = (true, 0);
+            self.touched.insert(connector_of(unit).clone());
+        }
+    }
+
+    pub(super) fn on_report(&mut self, cx: &mut Cx<'_>, report: Report) {
+        let (Report::State(run, _)
+        | Report::TaskConfigs(run, _)
+        | Report::Initialized(run)
+        | Report::Topic(run, _)
+        | Report::Done(run, _)) = report
+        else {
+            return;
+        };
+        match (self.runs.owner(run), report) {
+            (Some(Owner::Job(id)), Report::Done(_, result)) => {
+                self.runs.forget(run);
+                self.jobs.on_ran(id, result);
+            }
+            (Some(Owner::Unit(unit)), Report::State(_, state)) => self.on_state(cx, unit, state),
+            (Some(Owner::Unit(unit)), Report::TaskConfigs(_, tasks)) => self.on_task_configs(&unit, tasks),
+            (Some(Owner::Unit(Unit::Task(id))), Report::Topic(_, topic)) => self.publish_topic(cx, id, topic),
+            (Some(_), Report::Initialized(_)) => {
+                _ = self.catch_ups.insert(self.config_topic.catch_up(cx), CatchUp::Task(run))
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn on_reply(&mut self, id: CallId, reply: Result<Reply, CallError>) {
+        let Some(owner) = self.runs.end_lookup(id) else { return };
+        let done = Lookup::Done(match reply {
+            Ok(reply) => {
+                Ok(reply.get::<Resolved>().expect("the executor answers Resolve with Resolved").clone())
+            }
+            Err(CallError::Refused(reason)) => Err(format!("A config provider has failed: {reason}")),
+            Err(error) => Err(format!("A config provider has failed: {error}")),
+        });
+        match owner {
+            Owner::Job(id) => self.jobs.on_resolved(id, done),
+            Owner::Unit(unit) => {
+                if let Some(Slot { phase: Phase::Resolving(lookup, _), .. }) = self.slots.get_mut(&unit) {
+                    *lookup = done;
+                }
+                self.touched.insert(connector_of(&unit).clone());
+            }
+        }
+    }
+
+    /// An exactly-once task has its producer, and the config topic has been read since. If the task is current now, the fencing
+    /// for any later generation will reach that producer (KIP-618).
+    pub(super) fn maybe_proceed(&mut self, cx: &mut Cx<'_>, run: Run) {
+        let Some(Owner::Unit(unit)) = self.runs.owner(run) else { return };
+        let slot = &self.slots[&unit];
+        if matches!(slot.phase, Phase::Running { .. }) && self.is_current(&unit, slot) {
+            self.runs.order(cx, run, Order::Proceed(run));
+        }
+    }
+
+    fn wanted(&self, unit: &Unit) -> Option<Wanted> {
+        let name = connector_of(unit);
+        let (connector, target) = (self.configs.connectors.get(name)?, self.configs.target(name));
+        let wanted = match unit {
+            Unit::Connector(_) => {
+                Wanted { version: connector.version, target, runs: target == TargetState::Started }
+            }
+            Unit::Task(_) => {
+                Wanted { version: connector.tasks_version, target, runs: target != TargetState::Stopped }
+            }
+        };
+        let is_serving = self.shutdown.is_none() && self.config_topic.is_loaded();
+        (is_serving && self.group.owns(unit) && self.configs.contains(unit)).then_some(wanted)
+    }
+
+    fn is_current(&self, unit: &Unit, slot: &Slot) -> bool {
+        !slot.restarts
+            && self.wanted(unit).is_some_and(|wanted| wanted.runs && wanted.version == slot.version)
+    }
+
+    fn may_start(&self, unit: &Unit, wanted: Wanted) -> bool {
+        let Unit::Task(id) = unit else { return self.group.is_synced(&self.configs) };
+        self.group.is_synced(&self.configs)
+            && self.group.has_seen(wanted.version)
+            && !self.awaits_fencing(&id.connector)
+    }
+
+    fn reconcile_unit(&mut self, cx: &mut Cx<'_>, unit: Unit) {
+        let (wanted, mut slot) = (self.wanted(&unit), self.slots.remove(&unit).unwrap_or_default());
+        self.maybe_stop(cx, &unit, &mut slot);
+        if matches!(slot.phase, Phase::Idle) {
+            let Some(wanted) = wanted else { return self.publish_released(cx, &unit, &slot) };
+            self.on_idle(cx, &unit, &mut slot, wanted);
+        }
+        let is_paused = wanted.is_some_and(|wanted| wanted.target == TargetState::Paused);
+        match &mut slot.phase {
+            Phase::Resolving(Lookup::Done(result), _) => match result.clone() {
+                Ok(values) => self.start_run(cx, &unit, &mut slot, values, is_paused),
+                Err(reason) => self.fail(cx, &unit, &mut slot, &reason),
+            },
+            Phase::Resolving(lookup, until) if *until <= cx.now.monotonic => {
+                self.runs.cancel_lookup(cx, lookup);
+                self.fail(cx, &unit, &mut slot, "A config provider has not answered in time");
+            }
+            Phase::Running { run, is_paused: was_paused, .. } if *was_paused != is_paused => {
+                *was_paused = is_paused;
+                self.runs.order(cx, *run, Order::Pause(*run, is_paused));
+            }
+            _ => {}
+        }
+        self.slots.insert(unit, slot);
+    }
+
+    fn maybe_stop(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot) {
+        let (is_current, now) = (self.is_current(unit, slot), cx.now.monotonic);
+        match &slot.phase {
+            Phase::Running { run, .. } if !is_current => {
+                self.runs.order(cx, *run, Order::Stop(*run));
+                self.runs.stopping_tasks += usize::from(matches!(unit, Unit::Task(_)));
+                slot.phase =
+                    Phase::Stopping(*run, self.wake(cx, unit, self.config.stop_timeout_ms + STOP_SLACK_MS));
+            }
+            Phase::Stopping(_, until) if *until <= now => {
+                cx.observe(described(Event::warn("a run has not stopped in time, and is abandoned"), unit));
+                self.end_run(unit, slot);
+            }
+            Phase::Resolving(lookup, _) if !is_current => {
+                self.runs.cancel_lookup(cx, lookup);
+                slot.phase = Phase::Idle;
+            }
+            Phase::Failed(_) if !is_current => (slot.phase, slot.failures) = (Phase::Idle, 0),
+            Phase::Failed(Some(restart_at)) if *restart_at <= now => {
+                (slot.phase, slot.restarts) = (Phase::Idle, true)
+            }
+            _ => {}
+        }
+    }
+
+    fn on_idle(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot, wanted: Wanted) {
+        let state = match (unit, wanted.target) {
+            (Unit::Connector(_), TargetState::Paused) => UnitState::Paused,
+            (Unit::Connector(_), TargetState::Stopped) => UnitState::Stopped,
+            _ if slot.restarts => UnitState::Restarting,
+            _ => UnitState::Unassigned,
+        };
+        self.publish(cx, unit, slot, state, None);
+        (slot.restarts, slot.version) = (false, wanted.version);
+        if wanted.runs && self.may_start(unit, wanted) {
+            let (connector, task) = self.configs_of(unit);
+            let lookup = self.runs.look_up(
+                cx,
+                Owner::Unit(unit.clone()),
+                &[&connector, &task],
+                &self.config.providers,
+            );
+            let timeout_ms = if matches!(lookup, Lookup::Waiting(_)) { LOOKUP_TIMEOUT_MS } else { 0 };
+            slot.phase = Phase::Resolving(lookup, self.wake(cx, unit, timeout_ms));
+        }
+    }
+
+    /// The configuration of the connector, and that of a task.
+    fn configs_of(&self, unit: &Unit) -> (Config, Config) {
+        let stored = &self.configs.connectors[connector_of(unit)];
+        match unit {
+            Unit::Connector(_) => (stored.config.clone(), Config::new()),
+            Unit::Task(id) => (stored.applied.clone(), stored.tasks[id.task as usize].clone()),
+        }
+    }
+
+    fn start_run(
+        &mut self,
+        cx: &mut Cx<'_>,
+        unit: &Unit,
+        slot: &mut Slot,
+        values: Resolved,
+        is_paused: bool,
+    ) {
+        let (providers, (connector, task)) = (&self.config.providers, self.configs_of(unit));
+        let [connector, config] =
+            [connector, task].map(|config| secrets::resolve(&config, providers, &values));
+        let mask = Mask::new(&definition(class_of(&self.catalog, &connector), &connector), providers);
+        let secrets = mask.secrets(&connector, &values);
+        let run = self.runs.start(cx, Owner::Unit(unit.clone()), secrets, |run| match unit.clone() {
+            Unit::Connector(name) => Order::StartConnector { run, name, config: connector },
+            Unit::Task(id) => Order::StartTask { run, id, connector, config, is_paused },
+        });
+        (slot.phase, slot.values) = (Phase::Running { run, is_paused, since: cx.now.monotonic }, values);
+    }
+
+    fn end_run(&mut self, unit: &Unit, slot: &mut Slot) {
+        match std::mem::take(&mut slot.phase) {
+            Phase::Running { run, .. } => self.runs.forget(run),
+            Phase::Stopping(run, _) => {
+                self.runs.forget(run);
+                self.runs.stopping_tasks -= usize::from(matches!(unit, Unit::Task(_)));
+            }
+            _ => {}
+        }
+        slot.task_configs = None;
+    }
+
+    fn on_state(&mut self, cx: &mut Cx<'_>, unit: Unit, state: State) {
+        let mut slot = self.slots.remove(&unit).expect("a run has a slot");
+        match (state, &slot.phase) {
+            (State::Failed(_) | State::Stopped, Phase::Stopping(..)) => {
+                self.end_run(&unit, &mut slot);
+                self.touched.insert(connector_of(&unit).clone());
+            }
+            (State::Running, Phase::Running { .. }) => {
+                self.publish(cx, &unit, &mut slot, UnitState::Running, None)
+            }
+            (State::Paused, Phase::Running { .. }) => {
+                self.publish(cx, &unit, &mut slot, UnitState::Paused, None)
+            }
+            (State::Failed(trace), _) => self.fail(cx, &unit, &mut slot, &trace),
+            (State::Stopped, _) => self.fail(cx, &unit, &mut slot, "The run has ended unexpectedly"),
+            _ => {}
+        }
+        self.slots.insert(unit, slot);
+    }
+
+    fn on_task_configs(&mut self, unit: &Unit, mut tasks: Vec<Config>) {
+        let name = connector_of(unit);
+        let (Some(slot), Some(stored)) = (self.slots.get_mut(unit), self.configs.connectors.get(name)) else {
+            return;
+        };
+        if slot.version == stored.version && matches!(slot.phase, Phase::Running { .. }) {
+            let resolved = secrets::resolve(&stored.config, &self.config.providers, &slot.values);
+            tasks.iter_mut().for_each(|task| secrets::unresolve(task, &stored.config, &resolved));
+            slot.task_configs = Some(tasks);
+            self.touched.insert(name.clone());
+        }
+    }
+
+    fn fail(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot, trace: &str) {
+        let restart_at = self.config.restart_backoff_ms.map(|(first_ms, longest_ms)| {
+            if matches!(slot.phase, Phase::Running { since, .. } if since.after_ms(longest_ms) <= cx.now.monotonic) {
+                slot.failures = 0;
+            }
+            self.wake(cx, unit, (first_ms << slot.failures.min(31)).min(longest_ms))
+        });
+        self.end_run(unit, slot);
+        (slot.phase, slot.failures) = (Phase::Failed(restart_at), slot.failures.saturating_add(1));
+        self.publish(cx, unit, slot, UnitState::Failed, Some(trace));
+    }
+
+    /// Looks at the unit again after a time, and returns when that is.
+    fn wake(&mut self, cx: &Cx<'_>, unit: &Unit, after_ms: i64) -> Timestamp {
+        let at = cx.now.monotonic.after_ms(after_ms);
+        if after_ms > 0 {
+            self.timers.insert((at, Timer::Connector(connector_of(unit).clone())));
+        }
+        at
+    }
+}
+
+pub(super) fn described(event: Event, unit: &Unit) -> Event {
+    let event = event.with("connector", connector_of(unit).clone());
+    if let Unit::Task(id) = unit { event.with("task", id.task) } else { event }
+}

@@ -1,0 +1,12 @@
+//! The REST API: requests as commands, and state as JSON.
+
+mod command;
+mod parse;
+pub(crate) mod plugins;
+mod response;
+mod view;
+
+pub(crate) use command::{Change, Command, PutMode};
+pub(crate) use parse::{BODY_BYTES_MAX, Request};
+pub(crate) use response::Response;
+pub(crate) use view::{View, offsets_json};
