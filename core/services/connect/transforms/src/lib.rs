@@ -19,6 +19,8 @@ mod plugin;
 mod predicate;
 #[cfg(test)]
 mod testing;
+#[cfg(test)]
+mod tests;
 mod transform;
 mod validation;
 

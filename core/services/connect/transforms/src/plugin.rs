@@ -65,6 +65,11 @@ impl Plugin {
         self.plugin_type
     }
 
+    /// Whether this is a converter that needs a schema registry.
+    pub fn uses_registry(&self) -> bool {
+        self.name.starts_with("io.confluent.connect.")
+    }
+
     /// The keys, without a prefix.
     pub fn definition(&self) -> ConfigDef {
         (self.definition)()
@@ -87,6 +92,14 @@ impl Part {
     }
 }
 
+/// Where an instance is configured.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin<'a> {
+    pub(crate) part: Part,
+    /// All keys under its prefix, including those that its definition lacks.
+    pub(crate) config: &'a Config,
+}
+
 /// A problem that a definition cannot express.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Invalid {
@@ -106,7 +119,7 @@ impl Invalid {
 pub(crate) struct Class<T: 'static> {
     pub(crate) name: &'static str,
     pub(crate) definition: fn() -> ConfigDef,
-    pub(crate) create: fn(&Settings, Part) -> Result<T, Invalid>,
+    pub(crate) create: fn(&Settings, Origin<'_>) -> Result<T, Invalid>,
 }
 
 pub(crate) type ConverterClass = Class<Converter>;
@@ -151,8 +164,9 @@ impl<T> Class<T> {
         }
         let own =
             config.iter().filter_map(|(key, value)| Some((key.strip_prefix(prefix)?.into(), value.clone())));
-        let settings = (self.definition)().parse(&own.collect()).map_err(|error| vec![error])?;
-        (self.create)(&settings, part).map_err(|Invalid { key, reason }| {
+        let own: Config = own.collect();
+        let settings = (self.definition)().parse(&own).map_err(|error| vec![error])?;
+        (self.create)(&settings, Origin { part, config: &own }).map_err(|Invalid { key, reason }| {
             vec![ConfigError::new(
                 format!("{prefix}{key}"),
                 format!("Invalid configuration {prefix}{key}: {reason}"),

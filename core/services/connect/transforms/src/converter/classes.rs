@@ -1,13 +1,14 @@
 //! The classes of converters.
 
 use klamm_connect_api::{ConfigDef, Kind};
+use klamm_schema::Format;
 
-use crate::converter::{Binary, Converter, Json, Text};
+use crate::converter::{Binary, Converter, Json, Text, registry_options};
 use crate::plugin::{Class, ConverterClass};
 
 /// For keys and values.
 pub(crate) const CLASSES: &[ConverterClass] =
-    &[BOOLEAN, BYTE_ARRAY, DOUBLE, FLOAT, INTEGER, LONG, SHORT, JSON, STRING];
+    &[BOOLEAN, BYTE_ARRAY, DOUBLE, FLOAT, INTEGER, LONG, SHORT, JSON, STRING, AVRO, JSON_SCHEMA, PROTOBUF];
 
 /// For headers.
 pub(crate) const HEADER_CLASSES: &[ConverterClass] =
@@ -62,4 +63,19 @@ const STRING: ConverterClass = Class {
     name: "org.apache.kafka.connect.storage.StringConverter",
     definition: Text::definition,
     create: |settings, _| Text::new(settings).map(Converter::Text),
+};
+const AVRO: ConverterClass = Class {
+    name: "io.confluent.connect.avro.AvroConverter",
+    definition: || registry_options::definition(Format::Avro),
+    create: |settings, origin| registry_options::create(Format::Avro, settings, origin),
+};
+const JSON_SCHEMA: ConverterClass = Class {
+    name: "io.confluent.connect.json.JsonSchemaConverter",
+    definition: || registry_options::definition(Format::Json),
+    create: |settings, origin| registry_options::create(Format::Json, settings, origin),
+};
+const PROTOBUF: ConverterClass = Class {
+    name: "io.confluent.connect.protobuf.ProtobufConverter",
+    definition: || registry_options::definition(Format::Protobuf),
+    create: |settings, origin| registry_options::create(Format::Protobuf, settings, origin),
 };

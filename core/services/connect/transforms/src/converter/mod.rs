@@ -4,6 +4,8 @@ mod binary;
 mod classes;
 mod json;
 pub(crate) mod literal;
+mod registry;
+mod registry_options;
 mod string;
 
 use std::task::Poll;
@@ -19,6 +21,7 @@ use crate::plugin::{Class, ConverterClass, Part};
 use binary::Binary;
 pub(crate) use classes::{CLASSES, HEADER_CLASSES};
 use json::Json;
+use registry::Registered;
 use string::Text;
 
 /// The key, value and headers of a record in Kafka.
@@ -101,11 +104,14 @@ impl Converters {
 
     /// Handles `Wake`, or a part of an HTTP exchange that a conversion has opened. Returns whether the input belongs to such an
     /// exchange; it ignores all others.
-    pub fn handle(&mut self, _cx: &mut Cx<'_>, _input: &Input) -> bool {
-        false
+    pub fn handle(&mut self, cx: &mut Cx<'_>, input: &Input) -> bool {
+        [&mut self.key, &mut self.value].into_iter().any(|instance| match &mut instance.converter {
+            Converter::Registry(converter) => converter.handle(cx, input),
+            _ => false,
+        })
     }
 
-    /// When to deliver `Wake`.
+    /// When to deliver `Wake`. No converter needs it at present, because the host ends a request that takes too long.
     pub fn next_deadline(&self) -> Option<Timestamp> {
         None
     }
@@ -139,6 +145,7 @@ pub(crate) enum Converter {
     Binary(Binary),
     Text(Text),
     Json(Box<Json>),
+    Registry(Box<Registered>),
     SimpleHeader,
 }
 
@@ -150,16 +157,12 @@ pub(crate) struct Instance {
 }
 
 impl Instance {
-    fn encode(
-        &mut self,
-        _cx: &mut Cx<'_>,
-        _topic: &Str,
-        data: &Data,
-    ) -> Result<Poll<Option<Bytes>>, Failure> {
+    fn encode(&mut self, cx: &mut Cx<'_>, topic: &Str, data: &Data) -> Result<Poll<Option<Bytes>>, Failure> {
         let result = match &mut self.converter {
             Converter::Binary(converter) => converter.encode(data).map(Poll::Ready),
             Converter::Text(converter) => converter.encode(data).map(Poll::Ready),
             Converter::Json(converter) => converter.encode(data).map(Poll::Ready),
+            Converter::Registry(converter) => converter.encode(cx, topic, data),
             Converter::SimpleHeader => header_text(data).map(Poll::Ready),
         };
         result.map_err(|error| Failure { stage: self.stage, class: self.class, error })
@@ -167,14 +170,15 @@ impl Instance {
 
     fn decode(
         &mut self,
-        _cx: &mut Cx<'_>,
+        cx: &mut Cx<'_>,
         bytes: Option<&Bytes>,
-        _headers: &[(Str, Option<Bytes>)],
+        headers: &[(Str, Option<Bytes>)],
     ) -> Result<Poll<Data>, Failure> {
         let result = match &mut self.converter {
             Converter::Binary(converter) => converter.decode(bytes).map(Poll::Ready),
             Converter::Text(converter) => Ok(Poll::Ready(converter.decode(bytes))),
             Converter::Json(converter) => converter.decode(bytes).map(Poll::Ready),
+            Converter::Registry(converter) => converter.decode(cx, bytes, headers),
             Converter::SimpleHeader => Ok(Poll::Ready(
                 bytes.map(|bytes| literal::parse(&String::from_utf8_lossy(bytes))).unwrap_or_default(),
             )),

@@ -79,7 +79,11 @@ impl<T: DataTransform> Transform for OnPart<T> {
 }
 
 const fn class<T: Transform + 'static>(name: &'static str) -> TransformClass {
-    Class { name, definition: T::definition, create: |settings, part| Ok(Box::new(T::new(settings, part)?)) }
+    Class {
+        name,
+        definition: T::definition,
+        create: |settings, origin| Ok(Box::new(T::new(settings, origin.part)?)),
+    }
 }
 
 pub(crate) const CLASSES: &[TransformClass] = &[
