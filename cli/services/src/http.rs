@@ -12,6 +12,7 @@ use klamm_net_client::config::ClientProperties;
 use klamm_net_client::http::{self, Client, Settings};
 use klamm_service::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use klamm_service::http::{HeaderValue, Method, Request, Response};
+use klamm_service::{CloseReason, HttpInput, RequestHead, ResponseHead};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::serve::settings_failure;
@@ -67,6 +68,23 @@ impl Http {
         let timed_out =
             || io::Error::new(io::ErrorKind::TimedOut, format!("no response within {} s", timeout.as_secs()));
         receiver.recv().map_err(io::Error::other)?.map_err(|_| timed_out())?
+    }
+
+    /// Performs the request of a state machine, and returns the inputs that answer it.
+    pub fn exchange(&self, head: RequestHead, body: Bytes) -> Vec<HttpInput> {
+        let mut request = Request::new(body);
+        (*request.method_mut(), *request.uri_mut(), *request.headers_mut()) =
+            (head.method, head.uri, head.headers);
+        match self.send(request) {
+            Ok(response) => {
+                let head = Box::new(ResponseHead::new(response.status()));
+                vec![HttpInput::Response(head), HttpInput::Data(response.into_body()), HttpInput::End]
+            }
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                vec![HttpInput::Closed(CloseReason::NotSent(error.to_string().into()))]
+            }
+            Err(error) => vec![HttpInput::Closed(CloseReason::Lost(error.to_string().into()))],
+        }
     }
 
     /// Sends JSON, or no body, to a URL without credentials.

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_cli_base::logging::say;
 use klamm_cli_base::schemas::URL_KEY;
 use klamm_net_client::config::secrets::shown_key;
 use klamm_schema_client::{Error, Settings, path_segment};
-use klamm_service::http::{Method, Request, Response};
+use klamm_service::http::Method;
 use serde_json::Value;
 
 use crate::http::Http;
@@ -21,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(super) struct Api {
     pub(super) settings: Settings,
-    http: Http,
+    pub(super) http: Http,
 }
 
 impl Api {
@@ -41,10 +40,6 @@ impl Api {
             return Err(invalid(format!("{TLS_PREFIX}* needs an https URL")));
         }
         Ok(Self { settings, http: Http::new(tls, TIMEOUT)? })
-    }
-
-    pub(super) fn send(&self, request: Request<Bytes>) -> std::io::Result<Response<Bytes>> {
-        self.http.send(request)
     }
 
     /// Tries the instances in turn, until one responds.

@@ -9,10 +9,8 @@ use klamm_cli_base::schemas::{self, Decoded, Encoder, Part, SchemaChoice};
 use klamm_client::consumer::ConsumerRecord;
 use klamm_schema::framing::{KEY_HEADER, SchemaId, VALUE_HEADER};
 use klamm_schema_client::{Choice, Error, Registry, Writer};
-use klamm_service::http::Request;
 use klamm_service::{
-    Body, CloseReason, Cx, Effect, Environment, HttpEffect, HttpInput, Input, Instance, MemoryStore, Now,
-    RequestHead, ResponseHead, Rng, Timestamp,
+    Body, Cx, Effect, Environment, HttpEffect, Input, Instance, MemoryStore, Now, Rng, Timestamp,
 };
 
 use super::api::{Api, failure};
@@ -51,28 +49,12 @@ impl Blocking {
             }
             for effect in environment.take_effects() {
                 let Effect::Http(id, HttpEffect::Request(head, Body::Full(body))) = effect else { continue };
-                let parts = self.exchange(*head, body);
+                let parts = self.api.http.exchange(*head, body);
                 now = self.now();
                 for part in parts {
                     registry.drive(&mut environment.cx(now, &mut store), &mut Input::<()>::Http(id, part));
                 }
             }
-        }
-    }
-
-    fn exchange(&self, head: RequestHead, body: Bytes) -> Vec<HttpInput> {
-        let mut request = Request::new(body);
-        (*request.method_mut(), *request.uri_mut(), *request.headers_mut()) =
-            (head.method, head.uri, head.headers);
-        match self.api.send(request) {
-            Ok(response) => {
-                let head = Box::new(ResponseHead::new(response.status()));
-                vec![HttpInput::Response(head), HttpInput::Data(response.into_body()), HttpInput::End]
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
-                vec![HttpInput::Closed(CloseReason::NotSent(error.to_string().into()))]
-            }
-            Err(error) => vec![HttpInput::Closed(CloseReason::Lost(error.to_string().into()))],
         }
     }
 
