@@ -12,6 +12,9 @@ const TEMPLATE: &str = "\
 
 {all-args}{after-help}";
 
+/// The commands of `klamm-cli-services`, other than the tools of Kafka and Confluent.
+const SERVICES: [&str; 5] = ["connect", "mirror", "registry", "rest", "schema"];
+
 /// What people type, by command.
 const EXAMPLES: &[(&str, &[&str])] = &[
     (
@@ -262,26 +265,43 @@ pub fn dress(command: Command) -> Command {
     dress_below(crate::connection_defaults::describe(command), "")
 }
 
-/// The same for the first page: Kafka's tools are named, and say themselves what they do.
+/// The same for the first page: the services and Kafka's tools are only named, and describe themselves.
 #[must_use]
 pub fn shorten(command: Command) -> Command {
-    let all = command.get_subcommands().map(|it| it.get_name().to_owned());
-    let mut kafkas: Vec<String> = all.filter(|name| name.starts_with("kafka-")).collect();
-    kafkas.sort();
-    let mut lines = vec![String::from("Kafka's tools, with Kafka's flags:")];
-    for name in &kafkas {
-        if lines.last().is_some_and(|line| line.len() + name.len() > 98) {
+    let named = |select: fn(&str) -> bool| {
+        let names = command.get_subcommands().map(Command::get_name).filter(|name| select(name));
+        let mut names: Vec<String> = names.map(str::to_owned).collect();
+        names.sort();
+        names
+    };
+    let services = named(|name| SERVICES.contains(&name));
+    let tools = named(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
+    let mut lines = Vec::new();
+    if !services.is_empty() {
+        lines.push(format!("Schemas and services: {}", services.join(", ")));
+    }
+    lines.extend(wrapped("Kafka's tools, with Kafka's flags:", &tools));
+    lines.push("For installation: completion (shell completion), manual (man pages)".to_owned());
+    let codes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let codes: Vec<String> = codes.lines().skip(1).map(|code| format!(" {}", code.trim())).collect();
+    let command =
+        command.after_help(format!("{}\n\n{}", lines.join("\n"), wrapped("Exit codes:", &codes).join("\n")));
+    let hidden = services.into_iter().chain(tools).chain(["completion", "manual"].map(String::from));
+    hidden.fold(command, |command, name| command.mut_subcommand(name, |below| below.hide(true)))
+}
+
+/// A heading and its items, in lines of at most 100 characters.
+fn wrapped(heading: &str, items: &[String]) -> Vec<String> {
+    let mut lines = vec![heading.to_owned()];
+    for item in items {
+        if lines.last().is_some_and(|line| line.len() + item.len() > 98) {
             lines.push(String::from(" "));
         }
         let line = lines.last_mut().expect("there is one");
         line.push(' ');
-        line.push_str(name);
+        line.push_str(item);
     }
-    lines.push("For installation: completion (shell completion), manual (man pages)".to_owned());
-    kafkas.extend(["completion", "manual"].map(String::from));
-    let rest = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    let command = command.after_help(format!("{}\n\n{rest}", lines.join("\n")));
-    kafkas.into_iter().fold(command, |command, name| command.mut_subcommand(name, |below| below.hide(true)))
+    lines
 }
 
 fn dress_below(command: Command, path: &str) -> Command {
