@@ -44,6 +44,8 @@ struct Version {
     version: i32,
     id: i32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    guid: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     schema_type: Option<String>,
     schema: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
