@@ -326,3 +326,29 @@ fn missing((group, name): &Name) -> Error {
 fn exists((group, name): &Name) -> Error {
     Code::INSTANCE_EXISTS.because(format_args!("group {group} already has a consumer instance {name}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with(proof: Proof) -> Secret {
+        let mut caller = Caller::default();
+        caller.proof = Some(proof);
+        creator(&caller)
+    }
+
+    fn bearer(claims: &Value) -> Secret {
+        with(Proof::Token(format!("e30.{}.", URL_SAFE_NO_PAD.encode(claims.to_string())).as_str().into()))
+    }
+
+    #[test]
+    fn only_the_same_user_is_the_same_creator() {
+        let alice = bearer(&json!({"iss": "a", "sub": "alice", "exp": 1}));
+        assert_eq!(alice, bearer(&json!({"iss": "a", "sub": "alice", "exp": 2})));
+        assert_ne!(alice, bearer(&json!({"iss": "b", "sub": "alice"})));
+        assert_ne!(alice, with(Proof::Password(r#"a","alice"#.into(), "".into())));
+        assert_ne!(bearer(&json!({"exp": 1})), bearer(&json!({"exp": 2})));
+        // A token that is not a JWT cannot imitate the text for a user, which has characters that no token has.
+        assert!(!klamm_common::security::sasl::is_bearer_token(alice.text().unwrap()));
+    }
+}

@@ -388,3 +388,60 @@ fn is_origin(url: &str) -> bool {
     };
     url.len() <= 2 * NAME_BYTES_MAX && !url.contains(['@', '#']) && url.parse().is_ok_and(is_plain)
 }
+
+#[cfg(test)]
+mod tests {
+    use klamm_common::types::TopicPartition;
+    use klamm_service::{Environment, Instance, MemoryStore, Now, Rng};
+
+    use super::*;
+
+    /// The ids of the claims to one name after these records: offset, claim id and value.
+    fn claims(records: &[(i64, &str, Option<&'static str>)]) -> Vec<String> {
+        let mut environment = Environment::new(Instance::new(ClusterConfig::default()), Rng::new(1));
+        let mut store = MemoryStore::default();
+        let cx = &mut environment.cx(Now { monotonic: Timestamp(0), wall_ms: 0 }, &mut store);
+        let mut owners = Owners::open(cx, &Arc::default(), "owners".into());
+        for (offset, id, value) in records {
+            let record = ConsumerRecord {
+                partition: TopicPartition { topic: "owners".into(), partition: 0 },
+                offset: *offset,
+                leader_epoch: 0,
+                timestamp_ms: 0,
+                is_log_append_time: false,
+                key: Some(format!(r#"["group","name","{id}"]"#).into()),
+                value: value.map(Into::into),
+                headers: Vec::new(),
+            };
+            owners.apply(cx, &record);
+        }
+        owners.claims.values().flatten().map(|claim| claim.id.to_string()).collect()
+    }
+
+    const NEW: Option<&str> = Some(r#"{"url":"http://one:1"}"#);
+
+    #[test]
+    fn renewal_and_compaction_keep_the_order_of_claims() {
+        let log = [
+            (0, "a", NEW),
+            (1, "b", NEW),
+            (2, "a", Some(r#"{"url":"http://one:1","since":0}"#)),
+            (3, "a", None),
+        ];
+        assert_eq!(claims(&log[..3]), ["a", "b"]);
+        assert_eq!(claims(&log[1..3]), ["a", "b"]);
+        assert_eq!(claims(&log), ["b"]);
+    }
+
+    #[test]
+    fn a_claim_with_more_than_an_address_is_ignored() {
+        for value in [
+            r#"{"url":"http://one:1/path"}"#,
+            r#"{"url":"http://user@one:1"}"#,
+            r#"{"url":"ftp://one"}"#,
+            "{",
+        ] {
+            assert_eq!(claims(&[(0, "a", Some(value)), (1, "b", NEW)]), ["b"], "{value}");
+        }
+    }
+}

@@ -293,3 +293,19 @@ fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Error> {
 fn no_records() -> Error {
     Code::INVALID.because("the request has no records")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_stay_in_order_when_the_index_of_a_stream_wraps() {
+        let mut results = Results { job: Some(7), first: u32::MAX, slots: [None, None].into(), missing: 2 };
+        let written = |offset| Ok(Written { partition: 0, offset, timestamp_ms: 0 });
+        results.set(RecordId(7 << 32), written(2));
+        assert!(results.pop().is_none());
+        results.set(RecordId(7 << 32 | u64::from(u32::MAX)), written(1));
+        let offsets: Vec<_> = std::iter::from_fn(|| results.pop()).map(|it| it.unwrap().offset).collect();
+        assert_eq!((offsets, results.missing), (vec![1, 2], 0));
+    }
+}
