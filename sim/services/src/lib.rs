@@ -12,6 +12,8 @@ mod ownership;
 mod reader;
 #[cfg(feature = "registry")]
 mod registry;
+#[cfg(feature = "rest")]
+mod rest;
 mod shares;
 mod support;
 
@@ -30,5 +32,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(copier::Copier),
         #[cfg(feature = "registry")]
         Arc::new(registry::Registries),
+        #[cfg(feature = "rest")]
+        Arc::new(rest::Rest),
     ]
 }
