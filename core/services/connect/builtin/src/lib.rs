@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 pub mod calls;
+mod datagen;
 mod file;
 mod fixed;
 mod plugin;
@@ -26,7 +27,8 @@ pub const PLUGIN_PREFIX: &str = "klamm.plugin.";
 /// # Errors
 /// A key with [`PLUGIN_PREFIX`] is unknown, missing or invalid.
 pub fn classes(worker: &Config) -> Result<Vec<Arc<dyn ConnectorClass>>, ConfigError> {
-    let mut classes: Vec<Arc<dyn ConnectorClass>> = vec![Arc::new(file::Source), Arc::new(file::Sink)];
+    let mut classes: Vec<Arc<dyn ConnectorClass>> =
+        vec![Arc::new(file::Source), Arc::new(file::Sink), Arc::new(datagen::Datagen)];
     for plugin in plugin::declared(worker)? {
         classes.push(Arc::new(plugin));
     }
