@@ -4,6 +4,8 @@ use prost_types::FileDescriptorProto;
 use protox::file::{FileResolver as _, GoogleFileResolver};
 
 pub(super) const META: &str = "confluent/meta.proto";
+/// The prefixes of the known types.
+pub(super) const PACKAGES: [&str; 3] = ["confluent.type.", "google.protobuf.", "google.type."];
 
 /// A file below `google/protobuf/`.
 pub(super) fn standard(path: &str) -> Option<FileDescriptorProto> {

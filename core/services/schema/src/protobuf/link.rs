@@ -1,7 +1,7 @@
 //! Resolves a file's type names and options against its imports.
 //!
 //! As in Confluent's registry, the options of `confluent/meta.proto` need no import, and a custom option that nothing declares
-//! is kept in the text without being checked.
+//! is kept in the text without being checked. A package such as `io.confluent.x` does not hide `confluent.type.Decimal`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -111,11 +111,21 @@ fn gather(main: FileDescriptorProto, imports: &Imports, mut uses_meta: bool) -> 
     let visible: Vec<_> = files.values().map(|file| visible_files(file, &files)).collect();
     for (file, visible) in files.values_mut().zip(visible) {
         (file.dependency, file.public_dependency, file.weak_dependency) = (visible, Vec::new(), Vec::new());
+        anchor_known_types(&mut file.message_type);
         options::visit(file, &mut |_, scope, options| {
             options.retain_mut(|option| options::resolve(option, scope, &|name| declared.contains(name)));
         });
     }
     Ok(files)
+}
+
+fn anchor_known_types(messages: &mut [DescriptorProto]) {
+    for message in messages {
+        let names = message.field.iter_mut().filter_map(|field| field.type_name.as_mut());
+        let is_known = |name: &str| known::PACKAGES.iter().any(|package| name.starts_with(package));
+        names.filter(|name| is_known(name)).for_each(|name| name.insert(0, '.'));
+        anchor_known_types(&mut message.nested_type);
+    }
 }
 
 fn add(path: &str, imports: &Imports, files: &mut Files) -> Result<(), String> {

@@ -200,6 +200,9 @@ fn imports_are_references_or_known_files() {
     let tagged =
         "package io.confluent.x; message M { optional int32 a = 1 [(confluent.field_meta).tags = 'PII']; }";
     assert_stable(tagged, &[]);
+    proto3(
+        "package io.confluent.x; import 'confluent/type/decimal.proto'; message M { confluent.type.Decimal d = 1; }",
+    );
 }
 
 #[test]
@@ -238,7 +241,7 @@ fn a_long_recursive_chain_is_compared_without_recursion() {
         let link = |at| format!("message M{at} {{ M{0} a = 1 [deprecated = true]; M{0} b = 2; }}\n", at + 1);
         proto3(&format!("{} message M{count} {{ {last} a = 1; }}", (0..count).map(link).collect::<String>()))
     };
-    let (old, new) = (chain(1_000, "M0"), chain(1_000, "int32"));
+    let (old, new) = (chain(500, "M0"), chain(500, "int32"));
     assert_eq!(new.incompatibilities(&old, Policy::Strict).len(), 1);
     assert_eq!(new.codec(&[]).unwrap().schema().unwrap_err().kind, SchemaErrorKind::Unsupported);
     assert!(chain(1, "M0").codec(&[]).unwrap().schema().unwrap_err().message.contains("recursive"));

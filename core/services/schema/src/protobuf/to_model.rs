@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_wire::Str;
-use prost_reflect::{FieldDescriptor, Kind as Type, MessageDescriptor, OneofDescriptor};
+use prost::Message as _;
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind as Type, MessageDescriptor, OneofDescriptor};
 
 use super::compatibility::{oneof_of, oneofs};
 use super::{print, wire};
@@ -21,6 +22,8 @@ pub(super) const ENUM: &str = "io.confluent.connect.protobuf.Enum";
 pub(super) const UNION: &str = "io.confluent.connect.protobuf.Union.";
 /// The fields and parameters of a schema, if each use of a message is counted.
 pub(super) const EXPANDED_SIZE: usize = 200_000;
+/// Long options count towards that size, because they are read again for each use.
+const OPTION_BYTES_PER_FIELD: usize = 100;
 
 pub(super) const DATE: &str = "google.type.Date";
 pub(super) const TIME: &str = "google.type.TimeOfDay";
@@ -67,9 +70,7 @@ struct Meta {
 }
 
 impl Meta {
-    fn of(field: &FieldDescriptor) -> Option<Self> {
-        field.field_descriptor_proto().options.as_ref()?;
-        let options = field.options();
+    fn of(options: &DynamicMessage) -> Option<Self> {
         let (_, meta) = options.extensions().find(|(it, _)| it.full_name() == "confluent.field_meta")?;
         let meta = meta.as_message()?;
         let (doc, params) = (meta.get_field_by_name("doc")?, meta.get_field_by_name("params")?);
@@ -160,7 +161,8 @@ impl Converter {
     }
 
     fn field(&mut self, field: &FieldDescriptor) -> Result<Schema, SchemaError> {
-        let meta = Meta::of(field).unwrap_or_default();
+        let options = field.field_descriptor_proto().options.as_ref().map(|_| field.options());
+        let meta = options.as_ref().and_then(Meta::of).unwrap_or_default();
         let schema = if let Some((key, value)) = entry_fields(field) {
             let kind =
                 self.inside(key.parent_message(), |it| Ok(Kind::Map(it.field(&key)?, it.field(&value)?)))?;
@@ -172,7 +174,7 @@ impl Converter {
         };
         let mut parameters = schema.parameters().to_vec();
         parameters.push((TAG.into(), field.number().to_string().into()));
-        self.size += 1 + meta.params.len();
+        self.size += 1 + options.map_or(0, |it| it.encoded_len() / OPTION_BYTES_PER_FIELD);
         if self.size > EXPANDED_SIZE {
             return Err(SchemaError::unsupported(format!(
                 "the message expands to more than {EXPANDED_SIZE} fields"
