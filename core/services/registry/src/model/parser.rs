@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_schema::{Definition, Format, SchemaError, SchemaErrorKind, limits};
+use klamm_schema::{Definition, SchemaError, SchemaErrorKind, limits};
 
+use super::record::Record;
 use super::schema::{Content, Guid, Reference, Version};
 use super::state::State;
 use super::subject;
@@ -13,8 +14,8 @@ const GENERATION_BYTES: usize = 256 << 10;
 /// What an entry counts in addition to its text.
 const ENTRY_BYTES: usize = 200;
 
-/// Identifies a stored schema: its context, because references are relative to it, and its content.
-type Key = (String, Format, Guid);
+/// Identifies a stored schema: its context, its id, and its digest, because another registry may have issued an id twice.
+type Key = (String, i32, Guid);
 
 /// The digests of a stored schema as this registry prints it.
 #[derive(Clone, Copy, Debug)]
@@ -35,12 +36,12 @@ pub(crate) struct Parser {
     young: BTreeMap<Key, Definition>,
     old: BTreeMap<Key, Definition>,
     young_bytes: usize,
-    /// Kept beyond the cache, so that a lookup does not parse all versions of its subject again. `None` if parsing has failed.
-    prints: BTreeMap<Key, Option<Prints>>,
+    /// Kept beyond the cache, so that a lookup does not parse all versions of its subject again.
+    prints: BTreeMap<Key, Prints>,
 }
 
 fn key(name: &str, version: &Version) -> Key {
-    (subject::context_of(name).to_owned(), version.schema.content.format, version.schema.digest)
+    (subject::context_of(name).to_owned(), version.schema.id, version.schema.digest)
 }
 
 /// The version that a schema in the subject `from` refers to.
@@ -60,6 +61,13 @@ fn target<'a>(
 }
 
 impl Parser {
+    /// Forgets everything if the record removes a version, because a reference to its number may later name another schema.
+    pub(crate) fn observe(&mut self, record: &Record) {
+        if matches!(record, Record::Schema(_, _, None) | Record::ClearSubject(_)) {
+            *self = Self::default();
+        }
+    }
+
     /// Parses a schema that is not stored.
     pub(crate) fn parse(
         &mut self,
@@ -87,11 +95,11 @@ impl Parser {
 
     pub(crate) fn prints(&mut self, state: &State, name: &str, version: &Version) -> Option<Prints> {
         if let Some(prints) = self.prints.get(&key(name, version)) {
-            return *prints;
+            return Some(*prints);
         }
-        let prints = self.stored(state, name, version).ok().map(|definition| Prints::of(&definition));
+        let prints = Prints::of(&self.stored(state, name, version).ok()?);
         self.prints.insert(key(name, version), prints);
-        prints
+        Some(prints)
     }
 
     /// All schemas that `content` refers to, directly or not. Each is parsed once, and without recursion.

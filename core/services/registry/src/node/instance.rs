@@ -60,7 +60,7 @@ impl Instance {
         written = written.or(self.writer.drive(cx, input, &mut self.log, &self.config));
         let has_become_idle = self.writer.is_idle() && !was_idle;
         if has_become_idle && written.is_none() {
-            self.record_last_ids(cx);
+            self.record_last_ids();
         }
         Changes { has_progressed: progress != Progress::None || has_new_leader || has_become_idle, written }
     }
@@ -114,10 +114,10 @@ impl Instance {
         }
     }
 
-    fn record_last_ids(&mut self, cx: &mut Cx<'_, ()>) {
+    fn record_last_ids(&mut self) {
         let records = self.log.state.unrecorded_last_ids();
         if !records.is_empty() {
-            self.writer.write(cx, &self.config, self.log.encode(&records));
+            self.writer.write(self.log.encode(&records));
         }
     }
 }

@@ -145,6 +145,7 @@ impl Log {
                     // A slice would keep the whole fetch response in memory.
                     self.spellings.entry(own).or_default().insert(Bytes::copy_from_slice(key));
                 }
+                self.parser.observe(&record);
                 self.state.apply(record);
             }
             Ok(None) => {}

@@ -216,7 +216,7 @@ impl Pending {
         if sizes.max().unwrap_or(0) + BATCH_OVERHEAD_BYTES > instance.topic.message_bytes_max {
             return Some(too_large().into());
         }
-        instance.writer.write(cx, &instance.config, records);
+        instance.writer.write(records);
         if RegistryFlaw::AcknowledgedBeforeCommit.is_on(instance.config.flaw) {
             return Some(response);
         }

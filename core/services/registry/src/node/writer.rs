@@ -55,6 +55,8 @@ pub(super) struct Writer {
     pub(super) problem: Option<String>,
     producer: Option<Client<Producer>>,
     phase: Phase,
+    /// The records of the write, until they are given to the producer.
+    unsent: Vec<Encoded>,
     failures: u32,
     last_record: u64,
 }
@@ -69,7 +71,9 @@ impl Writer {
     /// The next producer, or the transaction timeout, ends a transaction that is open.
     pub(super) fn stop(&mut self, cx: &mut Cx<'_, ()>) -> Option<Written> {
         self.producer.take().into_iter().for_each(|producer| producer.close(cx));
-        (std::mem::take(&mut self.phase) == Phase::Writing).then_some(Written::Unknown)
+        let written =
+            if std::mem::take(&mut self.unsent).is_empty() { Written::Unknown } else { Written::Aborted };
+        (std::mem::take(&mut self.phase) == Phase::Writing).then_some(written)
     }
 
     pub(super) fn is_on(&self) -> bool {
@@ -80,12 +84,18 @@ impl Writer {
         self.phase == Phase::Idle
     }
 
-    pub(super) fn write(&mut self, cx: &mut Cx<'_, ()>, config: &RegistryConfig, records: Vec<Encoded>) {
+    /// The transaction begins with the next input. The clock stands still during an input, so the time for parsing a large schema
+    /// would otherwise count against the producer's timeouts.
+    pub(super) fn write(&mut self, records: Vec<Encoded>) {
         assert!(self.is_idle(), "a write was decided on a state that may be incomplete");
-        let producer = self.producer.as_mut().expect("an idle writer has a producer");
-        self.phase = Phase::Writing;
+        assert!(!records.is_empty(), "a write without records would never end");
+        (self.phase, self.unsent) = (Phase::Writing, records);
+    }
+
+    fn send(&mut self, cx: &mut Cx<'_, ()>, config: &RegistryConfig) {
+        let producer = self.producer.as_mut().expect("a write has a producer");
         producer.command(cx, ProducerCommand::BeginTransaction);
-        for (key, value) in records {
+        for (key, value) in std::mem::take(&mut self.unsent) {
             self.last_record += 1;
             let topic = config.topic.clone();
             let record = ProducerRecord {
@@ -129,6 +139,9 @@ impl Writer {
                 _ => {}
             }
         }
+        if !self.unsent.is_empty() {
+            self.send(cx, config);
+        }
         if let Phase::CatchingUp(ticket) = self.phase
             && (log.has_reached(ticket) || RegistryFlaw::IdFromStaleRead.is_on(config.flaw))
         {
@@ -139,7 +152,8 @@ impl Writer {
 
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {
         let due = if let Phase::Due(at) = self.phase { Some(at) } else { None };
-        earliest([self.producer.as_ref().and_then(Client::next_deadline), due])
+        let send = (!self.unsent.is_empty()).then(Timestamp::default);
+        earliest([self.producer.as_ref().and_then(Client::next_deadline), due, send])
     }
 
     fn fail(

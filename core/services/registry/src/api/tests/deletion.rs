@@ -64,3 +64,19 @@ fn only_an_empty_context_can_be_deleted() {
     assert_eq!(it.code("DELETE /contexts/.test"), 0);
     assert_eq!(it.ask("GET /contexts"), json!(["."]));
 }
+
+#[test]
+fn a_reference_to_a_reused_version_number_names_the_new_schema() {
+    let mut it = Fixture::default();
+    it.put("/mode", json!({"mode": "IMPORT"}));
+    for size in [8, 16] {
+        let fixed = json!({"type": "fixed", "name": "Money", "size": size});
+        it.registered("money", &json!({"id": 1, "schema": fixed.to_string()}));
+        it.registered("order", &with(priced("money", 1), "id", 2));
+        let verdict = it.send("POST /compatibility/subjects/order/versions", &priced("money", 1));
+        assert_eq!(verdict["is_compatible"], true, "with {size} bytes");
+        for target in ["order", "order?permanent=true", "money", "money?permanent=true"] {
+            assert_eq!(it.code(&format!("DELETE /subjects/{target}")), 0);
+        }
+    }
+}

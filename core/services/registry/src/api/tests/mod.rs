@@ -29,10 +29,10 @@ struct Fixture {
 
 impl Fixture {
     fn append(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        Record::decode(&key, value.as_deref())
-            .unwrap()
-            .into_iter()
-            .for_each(|record| self.state.apply(record));
+        if let Some(record) = Record::decode(&key, value.as_deref()).unwrap() {
+            self.parser.observe(&record);
+            self.state.apply(record);
+        }
         self.log.push((key, value));
     }
 
