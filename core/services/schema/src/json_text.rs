@@ -29,14 +29,23 @@ pub(crate) fn parse_schema(text: &str) -> Result<Json, SchemaError> {
 
 /// Parses the text of a record.
 pub(crate) fn parse_record(text: &str) -> Result<Json, DataError> {
-    parse(text, limits::RECORD_DEPTH).map_err(|error| {
-        if error.is_data() { too_deep() } else { DataError::new(format!("invalid JSON: {error}")) }
+    parse_levels(text, limits::RECORD_DEPTH)
+}
+
+/// The same with another limit for the nesting.
+pub(crate) fn parse_levels(text: &str, levels: usize) -> Result<Json, DataError> {
+    parse(text, levels).map_err(|error| {
+        if error.is_data() { deeper_than(levels) } else { DataError::new(format!("invalid JSON: {error}")) }
     })
 }
 
 /// The error for a record above [`limits::RECORD_DEPTH`].
 pub(crate) fn too_deep() -> DataError {
-    DataError::new(format!("the record is nested more than {} levels deep", limits::RECORD_DEPTH))
+    deeper_than(limits::RECORD_DEPTH)
+}
+
+fn deeper_than(levels: usize) -> DataError {
+    DataError::new(format!("the record is nested more than {levels} levels deep"))
 }
 
 /// The line of `text` on which `part` starts. `root` was parsed from `text`, and `part` is borrowed from it.
@@ -70,6 +79,41 @@ pub(crate) fn print(json: &Json) -> String {
 /// Appends a value in JSON.
 pub(crate) fn append(out: &mut Vec<u8>, value: &(impl Serialize + ?Sized)) {
     serde_json::to_writer(out, value).expect("a vector accepts every write");
+}
+
+/// Appends a number. JSON has none for NaN and the infinities, which become strings.
+pub(crate) fn append_float<F: Copy + Into<f64> + Serialize>(out: &mut Vec<u8>, value: F) {
+    match value.into() {
+        f64::INFINITY => append(out, "Infinity"),
+        f64::NEG_INFINITY => append(out, "-Infinity"),
+        wide if wide.is_nan() => append(out, "NaN"),
+        _ => append(out, &value),
+    }
+}
+
+/// The number that [`append_float`] writes as this string.
+pub(crate) fn non_finite(text: &str) -> Option<f64> {
+    match text {
+        "NaN" => Some(f64::NAN),
+        "Infinity" => Some(f64::INFINITY),
+        "-Infinity" => Some(f64::NEG_INFINITY),
+        _ => None,
+    }
+}
+
+/// Appends a valid JSON text without its white space. Numbers keep all their digits.
+pub(crate) fn append_compact(out: &mut Vec<u8>, text: &str) {
+    let (mut is_in_string, mut is_escaped) = (false, false);
+    out.extend(text.bytes().filter(|&byte| {
+        is_in_string ^= byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_in_string || !byte.is_ascii_whitespace()
+    }));
+}
+
+/// Checks that a payload is one JSON value.
+pub(crate) fn raw_record(payload: &[u8]) -> Result<&RawValue, DataError> {
+    serde_json::from_slice(payload).map_err(|error| DataError::new(format!("invalid JSON: {error}")))
 }
 
 /// A value for an error message. The cost does not depend on its size.

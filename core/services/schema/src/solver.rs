@@ -46,6 +46,20 @@ impl<'a, P> Needs<'a, P> {
         true
     }
 
+    /// `pair` must be compatible. If it is not, the report has `reason`, a pair that always fails.
+    pub(crate) fn explained(&mut self, step: &'a str, reason: P, pair: P)
+    where
+        P: 'a,
+    {
+        let others = Box::new(std::iter::once(pair));
+        self.list.push((step, Need::Pair { first: reason, others: Some(others), has_failed: false }));
+    }
+
+    /// Whether the limit is reached, so that further needs make no difference.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.work > limits::COMPARISON_STEPS
+    }
+
     /// Counts work that added no need towards [`limits::COMPARISON_STEPS`].
     pub(crate) fn spend(&mut self, steps: usize) {
         self.work += steps;
@@ -137,28 +151,30 @@ impl<'a, P: Copy + Ord> Solver<'a, P> {
         }
     }
 
+    /// Visits each failed goal once. A goal that only breaks a rule is reported for each place that needs it.
     fn report(&self) -> Vec<Incompatibility> {
         let mut found = Vec::new();
         let mut origins: BTreeMap<usize, (usize, &str)> = BTreeMap::new();
         let mut queue = VecDeque::from([0]);
         while let Some(id) = queue.pop_front() {
             for (step, need) in &self.goals[id].needs {
-                match need {
-                    Need::Broken { .. } if found.len() == limits::INCOMPATIBILITIES => return found,
-                    Need::Broken { rule, message } => {
-                        let it = Incompatibility { rule, path: path(&origins, id, step), message: message() };
-                        if !found.contains(&it) {
-                            found.push(it);
-                        }
+                let mut need = need;
+                if let Need::Pair { first, has_failed: true, .. } = need {
+                    let cause = self.ids[first];
+                    if let [("", only @ Need::Broken { .. })] = &self.goals[cause].needs[..] {
+                        need = only;
+                    } else if cause != 0 && !origins.contains_key(&cause) {
+                        origins.insert(cause, (id, step));
+                        queue.push_back(cause);
                     }
-                    Need::Pair { first, has_failed: true, .. } => {
-                        let cause = self.ids[first];
-                        if cause != 0 && !origins.contains_key(&cause) {
-                            origins.insert(cause, (id, step));
-                            queue.push_back(cause);
-                        }
-                    }
-                    Need::Pair { .. } => {}
+                }
+                let Need::Broken { rule, message } = need else { continue };
+                let it = Incompatibility { rule, path: path(&origins, id, step), message: message() };
+                if !found.contains(&it) {
+                    found.push(it);
+                }
+                if found.len() == limits::INCOMPATIBILITIES {
+                    return found;
                 }
             }
         }

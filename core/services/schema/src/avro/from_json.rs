@@ -5,7 +5,7 @@ use serde_json::{Map, Value as Json};
 use super::binary::{Budget, start_items, write_bytes, write_fixed, write_long, write_size};
 use super::graph::{Field, Graph, Id, Node, Record, Shape, Union};
 use crate::error::DataError;
-use crate::json_text::{brief, quoted, too_deep};
+use crate::json_text::{brief, non_finite, quoted, too_deep};
 use crate::limits;
 
 /// Where a JSON value comes from.
@@ -246,15 +246,6 @@ pub(super) fn write_text(out: &mut Vec<u8>, node: &Node, text: &str) -> Result<(
 
 pub(super) fn mismatch(node: &Node, found: &str) -> DataError {
     DataError::new(format!("expected {}, found {found}", node.described()))
-}
-
-fn non_finite(text: &str) -> Option<f64> {
-    match text {
-        "NaN" => Some(f64::NAN),
-        "Infinity" => Some(f64::INFINITY),
-        "-Infinity" => Some(f64::NEG_INFINITY),
-        _ => None,
-    }
 }
 
 fn latin1(text: &str) -> Result<Vec<u8>, DataError> {

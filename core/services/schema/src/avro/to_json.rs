@@ -1,11 +1,9 @@
 //! From the binary encoding to the JSON encoding.
 
-use serde::Serialize;
-
 use super::binary::Input;
 use super::graph::{Graph, Id, Shape};
 use crate::error::DataError;
-use crate::json_text::{append, too_deep};
+use crate::json_text::{append, append_float, too_deep};
 use crate::limits;
 
 /// `depth` is the number of JSON brackets around the value.
@@ -22,8 +20,8 @@ pub(super) fn convert(
         Shape::Boolean => append(out, &input.boolean()?),
         Shape::Int => append(out, &input.int::<i32>()?),
         Shape::Long => append(out, &input.long()?),
-        Shape::Float => float(out, input.float()?),
-        Shape::Double => float(out, input.double()?),
+        Shape::Float => append_float(out, input.float()?),
+        Shape::Double => append_float(out, input.double()?),
         Shape::Bytes => bytes(out, input.bytes()?),
         Shape::Fixed(size) => bytes(out, input.take(*size)?),
         Shape::String => append(out, input.string()?),
@@ -93,13 +91,4 @@ fn key(out: &mut Vec<u8>, index: usize, name: &str) {
 /// Each byte is the character with that code point.
 fn bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     append(out, &bytes.iter().copied().map(char::from).collect::<String>());
-}
-
-fn float<F: Copy + Into<f64> + Serialize>(out: &mut Vec<u8>, value: F) {
-    match value.into() {
-        f64::INFINITY => append(out, "Infinity"),
-        f64::NEG_INFINITY => append(out, "-Infinity"),
-        wide if wide.is_nan() => append(out, "NaN"),
-        _ => append(out, &value),
-    }
 }
