@@ -164,15 +164,16 @@ impl Definition {
         Self::parse(format, &text, Vec::new())
     }
 
-    /// Applies the rules that only a new schema must satisfy: valid names and default values in Avro. [`Definition::parse`]
-    /// leaves them out, because registries hold schemas that break them.
+    /// Applies the rules that only a new schema must satisfy: valid names and default values in Avro, and valid regular
+    /// expressions in JSON Schema. [`Definition::parse`] leaves them out, because registries hold schemas that break them.
     ///
     /// # Errors
     /// The first rule that the schema breaks.
     pub fn check_new(&self) -> Result<(), SchemaError> {
         match self.parsed() {
             Parsed::Avro(parsed) => parsed.check_new(),
-            _ => Ok(()),
+            Parsed::Protobuf(_) => Ok(()),
+            Parsed::Json(parsed) => parsed.check_new(),
         }
     }
 
