@@ -77,7 +77,7 @@ pub fn producer_config(properties: &Config, config: &mut ProducerConfig) -> Resu
         config.max_in_flight = 1; // keeps the order across retries
     }
     config.check().map_err(|reason| {
-        let key = reason.split(' ').find(|word| properties.contains_key(*word)).unwrap_or("acks");
+        let key = reason.rsplit([' ', '=']).find(|word| properties.contains_key(*word)).unwrap_or("acks");
         ConfigError::new(key, format!("Invalid producer configuration: {reason}"))
     })
 }
@@ -202,6 +202,6 @@ mod tests {
     fn an_error_names_its_key() {
         assert_eq!(producer(&[("linger.ms", "-1")]).unwrap_err().key, "linger.ms");
         let contradiction = producer(&[("acks", "1"), ("enable.idempotence", "true")]);
-        assert_eq!(contradiction.unwrap_err().key, "enable.idempotence");
+        assert_eq!(contradiction.unwrap_err().key, "acks");
     }
 }

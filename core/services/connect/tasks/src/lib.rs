@@ -20,6 +20,8 @@ mod runner;
 mod settings;
 mod sink;
 mod source;
+#[cfg(test)]
+mod tests;
 mod topics;
 
 pub use definition::{check_connector, connector_definition, is_common_key};

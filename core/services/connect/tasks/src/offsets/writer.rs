@@ -71,6 +71,9 @@ impl Writer {
             Target::File(path, call) => {
                 *call = Some(cx.call(Payload::new(OffsetFileCall::Write(path.clone(), changes.clone()))));
             }
+            Target::Topic(writer) if writer.is_transactional => {
+                writer.producer.command(cx, ProducerCommand::InitTransactions.into());
+            }
             Target::Topic(writer) => writer.write(cx, changes),
         }
     }
@@ -85,7 +88,7 @@ impl Writer {
                 *input = Input::Wake;
                 result
             }
-            Target::Topic(writer) => writer.drive(cx, input)?,
+            Target::Topic(writer) => writer.drive(cx, input, self.writing.as_ref())?,
         };
         let mut written = self.writing.take()?;
         if let Err(error) = result {
@@ -107,7 +110,6 @@ impl Writer {
 impl TopicWriter {
     fn write(&mut self, cx: &mut Cx<'_>, changes: &Changes) {
         if self.is_transactional {
-            self.producer.command(cx, ProducerCommand::InitTransactions.into());
             self.producer.command(cx, ProducerCommand::BeginTransaction.into());
         }
         for (key, value) in changes {
@@ -123,7 +125,12 @@ impl TopicWriter {
         self.producer.command(cx, end.into());
     }
 
-    fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Option<Result<(), Error>> {
+    fn drive(
+        &mut self,
+        cx: &mut Cx<'_>,
+        input: &mut Input,
+        writing: Option<&Changes>,
+    ) -> Option<Result<(), Error>> {
         self.producer.drive(cx, input);
         if let Err(error) = check_authentication(&mut self.producer) {
             self.failure.get_or_insert(error);
@@ -131,6 +138,7 @@ impl TopicWriter {
         while let Some(event) = self.producer.outcome() {
             let ProducerEvent::Outcome(outcome) = event else { continue };
             match outcome {
+                ProducerOutcome::Initialized => self.write(cx, writing?),
                 ProducerOutcome::Failed { reason, .. } => _ = self.failure.get_or_insert(failure(&reason)),
                 ProducerOutcome::TransactionFailed { error, .. } => {
                     return Some(Err(self.failure.take().unwrap_or(failure(&error))));
