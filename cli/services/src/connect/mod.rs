@@ -1,5 +1,6 @@
 //! The commands of Kafka Connect.
 
+mod client;
 pub(crate) mod properties;
 mod providers;
 mod serve;
@@ -16,7 +17,9 @@ pub use serve::{DistributedOptions, StandaloneOptions, WorkerOptions};
 const EXAMPLES: &str = "\
 Examples:
   klamm connect serve --bootstrap-server localhost:9092
-  klamm connect standalone worker.properties file-source.properties";
+  klamm connect standalone worker.properties file-source.properties
+  klamm connect create orders.json
+  klamm connect status orders";
 
 const SERVE_EXAMPLES: &str = "\
 Examples:
@@ -59,12 +62,16 @@ pub enum ConnectCommand {
     /// Run connectors in one process that keeps source offsets in a file
     #[command(after_help = STANDALONE_EXAMPLES)]
     Standalone(StandaloneOptions),
+    #[allow(missing_docs, reason = "clap would show a comment in the help")]
+    #[command(flatten)]
+    Client(client::Command),
 }
 
 impl Command {
     pub(crate) fn run(self, context: &Context) -> Outcome {
         match self {
             Self::Connect(ConnectCommand::Serve(options)) => serve::distributed(&options, context),
+            Self::Connect(ConnectCommand::Client(command)) => command.run(context),
             Self::ConnectDistributed(options) => options.run(context),
             Self::Connect(ConnectCommand::Standalone(options)) | Self::ConnectStandalone(options) => {
                 options.run(context)

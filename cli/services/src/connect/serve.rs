@@ -7,8 +7,9 @@ use clap::Args;
 use klamm_cli_base::commands::serve::services::{Place, Starting};
 use klamm_cli_base::context::Context;
 use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_connect::{DeclaredConnector, WorkerConfig};
+use klamm_connect::{DeclaredConnector, TargetState, WorkerConfig};
 
+use super::client::{self, file::ConnectorFile};
 use super::properties::{self, Parts};
 use super::providers::Providers;
 use super::setup::{self, refused};
@@ -146,8 +147,10 @@ fn declare(worker: &mut WorkerConfig, file: &Path) -> Result<DeclaredConnector, 
 }
 
 fn read_connector(file: &Path) -> Result<DeclaredConnector, Failure> {
-    let entries = klamm_cli_base::properties::Properties::parse(file)?;
-    Ok(DeclaredConnector::new(entries.into_iter().map(|entry| (entry.key, entry.value)).collect()))
+    let ConnectorFile { config, initial_state, .. } = client::file::read(file)?;
+    let mut connector = DeclaredConnector::new(config);
+    connector.initial_state = initial_state.as_deref().and_then(TargetState::from_initial_state);
+    Ok(connector)
 }
 
 fn unusable(file: &Path, why: &str) -> Failure {
