@@ -260,6 +260,9 @@ impl Configuration {
             settings.listeners.push(Listener::http(self.default_host, port));
         }
         if let (None, Some(host), first) = (&settings.advertised, host_name, &settings.listeners[0]) {
+            if first.port == 0 {
+                return Err(invalid("host.name", "the first listener needs a fixed port"));
+            }
             let mut advertised = first.clone();
             advertised.host = host;
             settings.advertised = Some(advertised);

@@ -47,12 +47,13 @@ def tls():
 
 @check("variables of the image, and limits")
 def variables():
+    port = free_port()
     with Platform() as platform:
         given = {"SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": f"PLAINTEXT://{platform.bootstrap}", "SCHEMA_REGISTRY_HOST_NAME": "localhost",
-                 "SCHEMA_REGISTRY_LISTENERS": "http://127.0.0.1:0", "SCHEMA_REGISTRY_HEAP_OPTS": "-Xmx1g",
+                 "SCHEMA_REGISTRY_LISTENERS": f"http://127.0.0.1:{port}", "SCHEMA_REGISTRY_HEAP_OPTS": "-Xmx1g",
                  "SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL": "full"}
         with Server("registry", "serve", "--config-from-env", variables=given) as registry:
-            true(registry.url.startswith("http://localhost:") and not registry.url.endswith(":0"), registry.url)
+            equal(registry.url, f"http://localhost:{port}", "the advertised URL")
             equal(request("GET", f"{registry.url}/config").json()["compatibilityLevel"], "FULL", "the level")
             request("GET", f"{registry.url}/subjects", headers={"X-Large": "x" * 20_000}, status=431)
             request("POST", f"{registry.url}/subjects/s", headers={"Content-Length": str(1 << 30)}, status=413)
