@@ -19,7 +19,8 @@ from typing import Any
 
 def receive() -> dict[str, Any]:
     line = sys.stdin.buffer.readline()
-    return json.loads(line) if line else sys.exit()
+    request: dict[str, Any] = json.loads(line) if line else sys.exit()
+    return request
 
 
 def send(**response: Any) -> None:
