@@ -23,7 +23,8 @@ impl Message {
         cx.message(thread, serde_json::to_vec(self).expect("all maps have string keys"));
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Self {
-        serde_json::from_slice(bytes).expect("only the worker sends messages, and they are not deeply nested")
+    /// `None` for a report of stored offsets that are nested too deeply. The request for them then times out.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        serde_json::from_slice(bytes).ok()
     }
 }

@@ -10,6 +10,7 @@ use crate::config::WorkerConfig;
 use crate::secrets::{self, Mask};
 
 const NAME_BYTES_MAX: usize = 1_024;
+const ERRORS_MAX: usize = 200;
 const WARNINGS_MAX: usize = 50;
 /// A longer key is shortened in messages, and gets no suggestion.
 const KEY_CHARACTERS_MAX: usize = 120;
@@ -74,6 +75,7 @@ pub(crate) fn validate(
     let definition = definition(Some(class), &config);
     let mut errors = check_connector(&worker.runner, class, &config);
     errors.extend(check_name(worker, class, &config));
+    errors.truncate(ERRORS_MAX);
     let mut warnings = warnings(worker, class, &definition, raw);
     let secrets = Mask::new(&definition, &worker.providers).secrets(&config, values);
     for problem in errors.iter_mut().chain(&mut warnings) {

@@ -64,12 +64,13 @@ impl Service for Worker {
         let mut report = None;
         if let Input::Message(_, bytes) = &input {
             match Message::decode(bytes) {
-                Message::Order(order, secrets) => {
+                Some(Message::Order(order, secrets)) => {
                     self.secrets.add(secrets);
                     self.runner.order(cx, order);
                 }
-                Message::Report(received) => report = Some(received),
-                Message::Halt => return cx.halt(Halt::Done),
+                Some(Message::Report(received)) => report = Some(received),
+                Some(Message::Halt) => return cx.halt(Halt::Done),
+                None => {}
             }
             input = Input::Wake;
         }

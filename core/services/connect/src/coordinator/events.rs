@@ -5,9 +5,11 @@ use klamm_connect_tasks::{Run, Unit};
 use klamm_service::{ClientSpec, Event, Halt};
 use klamm_wire::Str;
 
-use super::Coordinator;
+use super::{Coordinator, Timer};
 use crate::group::{Group, GroupEvent};
 use crate::storage::{ConfigRecord, Entry, StatusRecord, TopicEvent};
+
+const CATCH_UP_RETRY_MS: i64 = 1_000;
 
 /// Why the config topic is read to its end.
 #[derive(Clone, Copy, Debug)]
@@ -36,8 +38,16 @@ impl Coordinator {
         let cluster = ClientSpec::cluster(self.config.cluster.clone());
         let leader_id =
             distributed.has_transactional_leader.then(|| format!("connect-cluster-{}", distributed.group_id));
-        self.config_topic.open(cx, &cluster, &distributed.config_topic.name, leader_id.map(Into::into));
-        self.status_topic.open(cx, &cluster, &distributed.status_topic.name, None);
+        // No connector has the empty name, so this tombstone has no effect, also on Kafka's workers.
+        let barrier = Some(ConfigRecord::Target(Str::default(), None).encode());
+        self.config_topic.open(
+            cx,
+            &cluster,
+            &distributed.config_topic.name,
+            leader_id.map(Into::into),
+            barrier,
+        );
+        self.status_topic.open(cx, &cluster, &distributed.status_topic.name, None, None);
         self.group = Group::join(cx, &cluster, distributed, self.config.flaw);
     }
 
@@ -87,7 +97,7 @@ impl Coordinator {
         self.undeclared = (0..self.config.connectors.len()).collect();
     }
 
-    fn read_up_to(&mut self, cx: &mut Cx<'_>, offset: i64) {
+    pub(super) fn read_up_to(&mut self, cx: &mut Cx<'_>, offset: i64) {
         if offset > self.configs.offset {
             self.catch_ups.insert(self.config_topic.catch_up(cx), CatchUp::Offset(offset));
         }
@@ -104,13 +114,16 @@ impl Coordinator {
             }
             TopicEvent::Loaded => self.touch_all(),
             TopicEvent::CaughtUp(id) => match self.catch_ups.remove(&id) {
-                Some(CatchUp::Task(run)) => self.maybe_proceed(cx, run),
-                Some(CatchUp::Offset(offset))
-                    if self.config_topic.position().is_some_and(|end| end < offset) =>
-                {
-                    let reason = "another worker of the group has read beyond the end of the config topic: \
-                                  give all workers with this group.id the same config.storage.topic";
-                    self.stop(Halt::Failed(reason.into()));
+                Some(CatchUp::Task(run)) => self.on_verified(run),
+                // A deposed broker can report an old end offset.
+                Some(CatchUp::Offset(offset)) if self.config_topic.position(0) < Some(offset) => {
+                    let hint =
+                        "if this repeats, give all workers with this group.id the same config.storage.topic";
+                    cx.observe(
+                        Event::warn("another worker has read further in the config topic").with("hint", hint),
+                    );
+                    self.timers
+                        .insert((cx.now.monotonic.after_ms(CATCH_UP_RETRY_MS), Timer::CatchUp(offset)));
                 }
                 // The record before that offset may be a tombstone that compaction has removed.
                 Some(CatchUp::Offset(offset)) => self.configs.offset = self.configs.offset.max(offset),

@@ -51,6 +51,8 @@ enum Timer {
     Connector(Str),
     /// When a chore may run again.
     Chore(Chore),
+    /// When to try again to read the config topic up to this offset.
+    CatchUp(i64),
 }
 
 #[derive(Clone, Debug)]
@@ -169,11 +171,12 @@ impl Coordinator {
         self.advance_shutdown(cx);
     }
 
-    fn expire(&mut self, cx: &Cx<'_>) {
+    fn expire(&mut self, cx: &mut Cx<'_>) {
         while self.timers.first().is_some_and(|(at, _)| *at <= cx.now.monotonic) {
             match self.timers.pop_first() {
                 Some((_, Timer::Connector(name))) => _ = self.touched.insert(name),
                 Some((_, Timer::Chore(chore))) => self.touched.extend(self.jobs.allow(chore)),
+                Some((_, Timer::CatchUp(offset))) => self.read_up_to(cx, offset),
                 None => {}
             }
         }

@@ -83,7 +83,7 @@ impl Harness {
         for effect in self.environment.take_effects() {
             match effect {
                 Effect::Message(thread, bytes) => {
-                    if let Message::Order(order, _) = Message::decode(&bytes) {
+                    if let Some(Message::Order(order, _)) = Message::decode(&bytes) {
                         self.orders.push_back((thread, order));
                     }
                 }

@@ -37,6 +37,8 @@ enum Phase {
     Running {
         run: Run,
         is_paused: bool,
+        /// It waits for [`Order::Proceed`], and the config topic has been read for it.
+        is_verified: bool,
         since: Timestamp,
     },
     Stopping(Run, Timestamp),
@@ -157,13 +159,25 @@ impl Coordinator {
         }
     }
 
-    /// An exactly-once task has its producer, and the config topic has been read since. If the task is current now, the fencing
-    /// for any later generation will reach that producer (KIP-618).
-    pub(super) fn maybe_proceed(&mut self, cx: &mut Cx<'_>, run: Run) {
+    pub(super) fn on_verified(&mut self, run: Run) {
         let Some(Owner::Unit(unit)) = self.runs.owner(run) else { return };
-        let slot = &self.slots[&unit];
-        if matches!(slot.phase, Phase::Running { .. }) && self.is_current(&unit, slot) {
-            self.runs.order(cx, run, Order::Proceed(run));
+        if let Some(Slot { phase: Phase::Running { is_verified, .. }, .. }) = self.slots.get_mut(&unit) {
+            *is_verified = true;
+            self.touched.insert(connector_of(&unit).clone());
+        }
+    }
+
+    /// An exactly-once task has its producer, and the config topic has been read since. If the task is still current, the fencing
+    /// for any later generation will reach that producer (KIP-618). A rebalance precedes each fencing, so a stable member that has
+    /// read as far as its assignment knows of it even if a deposed broker has reported an old end of the topic.
+    fn maybe_proceed(&mut self, cx: &mut Cx<'_>, slot: &mut Slot) {
+        if let Phase::Running { run, is_verified, .. } = &mut slot.phase
+            && *is_verified
+            && self.group.is_stable()
+            && self.group.is_synced(&self.configs)
+        {
+            *is_verified = false;
+            self.runs.order(cx, *run, Order::Proceed(*run));
         }
     }
 
@@ -197,6 +211,7 @@ impl Coordinator {
     fn reconcile_unit(&mut self, cx: &mut Cx<'_>, unit: Unit) {
         let (wanted, mut slot) = (self.wanted(&unit), self.slots.remove(&unit).unwrap_or_default());
         self.maybe_stop(cx, &unit, &mut slot);
+        self.maybe_proceed(cx, &mut slot);
         if matches!(slot.phase, Phase::Idle) {
             let Some(wanted) = wanted else { return self.publish_released(cx, &unit, &slot) };
             self.on_idle(cx, &unit, &mut slot, wanted);
@@ -293,7 +308,8 @@ impl Coordinator {
             Unit::Connector(name) => Order::StartConnector { run, name, config: connector },
             Unit::Task(id) => Order::StartTask { run, id, connector, config, is_paused },
         });
-        (slot.phase, slot.values) = (Phase::Running { run, is_paused, since: cx.now.monotonic }, values);
+        (slot.phase, slot.values) =
+            (Phase::Running { run, is_paused, is_verified: false, since: cx.now.monotonic }, values);
     }
 
     fn end_run(&mut self, unit: &Unit, slot: &mut Slot) {

@@ -12,7 +12,7 @@ use klamm_wire::Str;
 /// The members of a group by id, with the units that they own.
 pub(crate) type Members = BTreeMap<Str, BTreeSet<Unit>>;
 
-/// What one member is told.
+/// The change to the units of one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) assigned: BTreeSet<Unit>,

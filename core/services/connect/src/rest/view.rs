@@ -122,7 +122,7 @@ fn state_json(task: Option<&TaskId>, status: &Status, restart: Option<Restart>) 
     fields.insert("state".into(), json!(if restarts { UnitState::Restarting } else { status.state }));
     fields.insert("worker_id".into(), json!(status.worker_id));
     fields.insert("version".into(), json!(status.version));
-    fields.extend(status.trace.as_ref().filter(|_| !restarts).map(|trace| ("trace".into(), json!(trace))));
+    fields.extend(status.trace.as_ref().map(|trace| ("trace".into(), json!(trace))));
     fields.into()
 }
 

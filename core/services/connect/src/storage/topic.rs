@@ -1,6 +1,6 @@
 //! A compacted topic that is read continuously, and written one batch at a time. In standalone mode it is a queue in memory.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use klamm_client::consumer::RequestId;
@@ -49,19 +49,23 @@ pub(crate) enum TopicEvent {
 /// | from | to | when |
 /// |---|---|---|
 /// | closed | fencing | [`Topic::claim`] with a transactional id |
-/// | closed, fencing | catching up | the producer can write |
-/// | catching up, reading back | idle | the reader has reached the end |
-/// | idle | writing | [`Topic::write`] |
+/// | closed, fencing | idle | the producer can write |
+/// | idle | writing | [`Topic::write`], or the barrier of a new producer |
 /// | writing | reading back | all records are acknowledged, or their transaction is committed |
+/// | reading back | idle | the reader has passed those records |
 /// | any | closed | a failure, or [`Topic::release`] |
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Writer {
-    Closed { retry_at: Option<Timestamp> },
+    Closed {
+        retry_at: Option<Timestamp>,
+    },
     Fencing,
-    CatchingUp(RequestId),
     Idle,
-    Writing { unacknowledged: usize },
-    ReadingBack(RequestId),
+    Writing {
+        unacknowledged: usize,
+    },
+    /// With a catch-up in place of an offset that the broker has not reported.
+    ReadingBack(Option<RequestId>),
 }
 
 #[derive(Clone, Debug)]
@@ -69,6 +73,7 @@ struct Remote {
     cluster: ClientSpec,
     name: Str,
     transactional_id: Option<Str>,
+    barrier: Option<Entry>,
     reader: Client<TopicReader>,
     producer: Option<Client<Producer>>,
 }
@@ -77,6 +82,9 @@ struct Remote {
 pub(crate) struct Topic {
     remote: Option<Remote>,
     writer: Writer,
+    /// By partition: the offset after the last record of the current write. The end offset that a broker reports is no substitute,
+    /// because a deposed leader reports an old one.
+    written: BTreeMap<i32, Option<i64>>,
     events: VecDeque<TopicEvent>,
     is_loaded: bool,
     /// Numbers requests, records, and the offsets in memory.
@@ -87,7 +95,14 @@ impl Topic {
     /// A topic that is neither loaded nor writable.
     pub(crate) fn new() -> Self {
         let writer = Writer::Closed { retry_at: None };
-        Self { remote: None, writer, events: VecDeque::new(), is_loaded: false, last_id: 0 }
+        Self {
+            remote: None,
+            writer,
+            written: BTreeMap::new(),
+            events: VecDeque::new(),
+            is_loaded: false,
+            last_id: 0,
+        }
     }
 
     pub(crate) fn open_in_memory(&mut self) {
@@ -95,12 +110,14 @@ impl Topic {
         self.events.push_back(TopicEvent::Loaded);
     }
 
+    /// Each new producer first writes `barrier` and reads it back, so that the writes of its predecessors have been read.
     pub(crate) fn open(
         &mut self,
         cx: &mut Cx<'_>,
         cluster: &ClientSpec,
         name: &Str,
         transactional_id: Option<Str>,
+        barrier: Option<Entry>,
     ) {
         let create = |cluster, rng| TopicReader::new(ReaderConfig::new(cluster, name.clone()), rng);
         let reader = Client::open(cx, cluster.clone(), create).expect("the setup has used this cluster");
@@ -108,6 +125,7 @@ impl Topic {
             cluster: cluster.clone(),
             name: name.clone(),
             transactional_id,
+            barrier,
             reader,
             producer: None,
         });
@@ -117,7 +135,7 @@ impl Topic {
         self.is_loaded
     }
 
-    /// Whether a write can start. All earlier writes of any worker have then been read.
+    /// Whether a write can start. This producer's earlier writes, and all before them, have then been read.
     pub(crate) fn is_writable(&self) -> bool {
         self.writer == Writer::Idle && self.is_loaded && self.events.is_empty()
     }
@@ -141,7 +159,14 @@ impl Topic {
             producer.command(cx, ProducerCommand::InitTransactions);
             self.writer = Writer::Fencing;
         } else {
-            self.writer = Writer::CatchingUp(self.catch_up(cx));
+            self.write_barrier(cx);
+        }
+    }
+
+    fn write_barrier(&mut self, cx: &mut Cx<'_>) {
+        self.writer = Writer::Idle;
+        if let Some(barrier) = self.remote.as_ref().and_then(|remote| remote.barrier.clone()) {
+            self.write(cx, vec![barrier]);
         }
     }
 
@@ -162,6 +187,7 @@ impl Topic {
             }
             return self.events.push_back(TopicEvent::Written(Ok(())));
         };
+        self.written.clear();
         self.writer = Writer::Writing { unacknowledged: entries.len() };
         if transactional_id.is_some() {
             producer.command(cx, ProducerCommand::BeginTransaction);
@@ -185,9 +211,9 @@ impl Topic {
         id
     }
 
-    /// The offset that the reader has reached in the first partition.
-    pub(crate) fn position(&self) -> Option<i64> {
-        self.remote.as_ref()?.reader.machine().position(0)
+    /// The offset that the reader has reached in a partition.
+    pub(crate) fn position(&self, partition: i32) -> Option<i64> {
+        self.remote.as_ref()?.reader.machine().position(partition)
     }
 
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
@@ -207,6 +233,11 @@ impl Topic {
         }
         while let Some(outcome) = self.remote.as_mut().and_then(|it| it.reader.outcome()) {
             self.on_read(cx, outcome);
+        }
+        let is_read = |(partition, end): (&i32, &Option<i64>)| self.position(*partition) >= *end;
+        if self.writer == Writer::ReadingBack(None) && self.written.iter().all(is_read) {
+            self.writer = Writer::Idle;
+            self.events.push_back(TopicEvent::Written(Ok(())));
         }
         let event = self.events.pop_front()?;
         self.is_loaded |= matches!(event, TopicEvent::Loaded);
@@ -230,15 +261,14 @@ impl Topic {
                 TopicEvent::Record(record.offset + 1, Entry { key, value: record.value })
             })),
             ReaderOutcome::Loaded => self.events.push_back(TopicEvent::Loaded),
-            ReaderOutcome::CaughtUp(id) if self.writer == Writer::CatchingUp(id) => {
-                self.writer = Writer::Idle
-            }
-            ReaderOutcome::CaughtUp(id) if self.writer == Writer::ReadingBack(id) => {
-                self.writer = Writer::Idle;
-                self.events.push_back(TopicEvent::Written(Ok(())));
+            ReaderOutcome::CaughtUp(id) if self.writer == Writer::ReadingBack(Some(id)) => {
+                self.writer = Writer::ReadingBack(None);
             }
             ReaderOutcome::CaughtUp(id) => self.events.push_back(TopicEvent::CaughtUp(id)),
-            ReaderOutcome::Reset => self.events.push_back(TopicEvent::Replaced),
+            ReaderOutcome::Reset => {
+                self.written.clear();
+                self.events.push_back(TopicEvent::Replaced);
+            }
             ReaderOutcome::Unavailable(code) => {
                 self.warn(cx, "cannot read an internal topic", code.to_string())
             }
@@ -249,16 +279,15 @@ impl Topic {
 
     fn on_produced(&mut self, cx: &mut Cx<'_>, outcome: ProducerOutcome) {
         match (outcome, &mut self.writer) {
-            (ProducerOutcome::Initialized, _) => self.writer = Writer::CatchingUp(self.catch_up(cx)),
-            (ProducerOutcome::Delivered { .. }, Writer::Writing { unacknowledged }) => {
+            (ProducerOutcome::Initialized, _) => self.write_barrier(cx),
+            (ProducerOutcome::Delivered { partition, offset, .. }, Writer::Writing { unacknowledged }) => {
+                self.written.insert(partition.partition, offset.map(|offset| offset + 1));
                 *unacknowledged -= 1;
                 if *unacknowledged == 0 {
                     self.commit(cx);
                 }
             }
-            (ProducerOutcome::TransactionEnded { committed: true }, _) => {
-                self.writer = Writer::ReadingBack(self.catch_up(cx));
-            }
+            (ProducerOutcome::TransactionEnded { committed: true }, _) => self.read_back(cx),
             (ProducerOutcome::TransactionEnded { .. }, _) => {
                 self.fail(cx, "the transaction was aborted".into())
             }
@@ -273,8 +302,13 @@ impl Topic {
             Some(Remote { transactional_id: Some(_), producer: Some(producer), .. }) => {
                 producer.command(cx, ProducerCommand::EndTransaction { commits: true });
             }
-            _ => self.writer = Writer::ReadingBack(self.catch_up(cx)),
+            _ => self.read_back(cx),
         }
+    }
+
+    fn read_back(&mut self, cx: &mut Cx<'_>) {
+        let lacks_offset = self.written.values().any(Option::is_none);
+        self.writer = Writer::ReadingBack(lacks_offset.then(|| self.catch_up(cx)));
     }
 
     fn fail(&mut self, cx: &mut Cx<'_>, reason: String) {
