@@ -181,6 +181,36 @@ def streams():
             equal(json.loads(response.readline())["error_code"], 50003, "the end of the open stream")
 
 
+@check("stream-backpressure", 180)
+def stream_backpressure():
+    """A client that does not read its results cannot fill the proxy's memory."""
+    with start() as rest, socket.create_connection(("127.0.0.1", rest.port), timeout=60) as connection:
+        _, path = topic(rest, "unread")
+        buffered = lambda: float(re.search(rb"\nklamm_rest_buffered_bytes (.*)", rest.send("GET", "/metrics")[1])[1])
+        # Each error quotes the unknown type, so the results are as large as the records.
+        body = json.dumps({"value": {"type": "x" * 900}}).encode() * 50_000
+        connection.sendall(f"POST {path}/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                           f"Content-Length: {len(body)}\r\n\r\n".encode())
+        with ThreadPoolExecutor(1) as threads:
+            sending = threads.submit(connection.sendall, body)
+            until(lambda: buffered() >= 8 << 20, "the results fill their buffer")
+            true(all(buffered() < 10 << 20 for _ in range(50)) and not sending.done(), "the proxy stops reading")
+            response = http.client.HTTPResponse(connection)
+            response.begin()
+            equal(response.read().count(b'{"error_code":400,'), 50_000, "results")
+
+
+@check("consumer-protocol")
+def consumer_protocol():
+    """With the group protocol of KIP-848, a first poll has records too."""
+    with start({"consumer.group.protocol": "consumer", "klamm.rest.consumer.join.timeout.ms": 50_000}) as rest:
+        orders, _ = topic(rest, "protocol")
+        produce(rest, orders, [1])
+        instance = rest.consumer(name("protocol"), orders, format="json")
+        equal([it["value"] for it in rest.ok("GET", f"{instance}/records?timeout=0")], [1], "the first poll")
+        equal(rest.ok("GET", f"{rest.cluster()}/consumer-groups/{name('protocol')}")["type"], "CONSUMER", "the group's type")
+
+
 @check("administration")
 def administration():
     """Every link leads somewhere, and changes take effect."""
@@ -310,7 +340,7 @@ def secured():
         "node.id": 1, "process.roles": "broker,controller", "log.dirs": "secured", "controller.listener.names": "CONTROLLER",
         "listeners": f"CLIENTS://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}", "inter.broker.listener.name": "CLIENTS",
         "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-        "controller.quorum.voters": f"1@127.0.0.1:{controller}", "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
+        "controller.quorum.voters": f"1@127.0.0.1:{controller}", "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
         "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN",
         **{f"listener.name.{it}.plain.sasl.jaas.config": f'{module} username="admin" password="admin-secret" {users};'
            for it in ("clients", "controller")},
@@ -320,7 +350,7 @@ def secured():
         "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
     }
     file = write("secured.properties", properties)
-    klamm("storage", "format", "--config", file, "--cluster-id", "secured")
+    klamm("storage", "format", "--config", file, "--cluster-id", "secured", "--add-scram=SCRAM-SHA-256=[name=admin,password=other]")
     with Server("serve", "--config", file):
         yield f"127.0.0.1:{port}", issuer, {"client.security.protocol": "SASL_PLAINTEXT", "client.sasl.mechanism": "PLAIN",
                                             "client.sasl.jaas.config": f'{module} username="rest" password="rest-secret";'}
@@ -365,8 +395,29 @@ def sasl_and_acls():
         equal(len(admin.ok("DELETE", f"{cluster}/acls?{everything}&principal=User:alice")["data"]), 2, "deleted ACLs")
         until(lambda: alice.send("POST", f"/topics/{orders}", {"records": [{}]})[0] == 403, "the permission is gone")
         true("-secret" not in one.log() + two.log(), "no password is logged")
+        with Proxy(bootstrap, {**properties, "klamm.rest.caller.sasl.mechanism": "SCRAM-SHA-256"}) as scram:
+            true(orders in scram.user("admin", "other").ok("GET", "/topics"), "a password with SCRAM")
+            scram.user("admin").fails(40101, "GET", "/topics")
         with Proxy(bootstrap, {**properties, "klamm.rest.kafka.identity": "proxy"}) as lent:
             equal(lent.ok("GET", "/topics"), [OWNERS], "the proxy's own permissions")
+
+
+@check("client-certificates")
+def client_certificates():
+    """The subject of a certificate stays the creator of an instance when another proxy forwards over TLS."""
+    klamm("storage", "certificates", "--directory", "tls", "--client", "alice,bob")
+    settings = {"listeners": "https://localhost:0", "ssl.client.authentication": "REQUIRED", "ssl.keystore.type": "PEM",
+                "ssl.keystore.location": "tls/server.pem", "ssl.truststore.type": "PEM", "ssl.truststore.location": "tls/ca.pem"}
+
+    def status(user, url, *more):
+        command = ["curl", "-sS", "--cacert", "tls/ca.pem", "--cert", f"tls/{user}.pem", "-o", os.devnull, "-w", "%{http_code}", url, *more]
+        return subprocess.run(command, cwd=WORK, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
+
+    with start(settings) as one, start(settings) as two:
+        equal(status("alice", f"{one.url}/consumers/tls", "-H", "Content-Type: application/json", "-d", '{"name": "a"}'), "200", "creation")
+        for rest in (one, two):
+            url = f"{rest.url}/consumers/tls/instances/a/subscription"
+            equal([status("alice", url), status("bob", url), status("bob", url, "-H", 'Klamm-Caller: ["CN=alice"]')], ["200", "403", "403"], url)
 
 
 @check("configuration")
