@@ -219,6 +219,11 @@ impl Proxy {
                 _ => return self.finish(cx, id, Err(error)),
             }
         } else {
+            if request.body.is_empty() && limit != usize::MAX {
+                // Saves the copies of a growing vector. The declared length is not trusted further.
+                let declared = request.head.content_length().unwrap_or(0);
+                request.body.reserve(declared.min(PLAIN_BODY_BYTES_MAX as u64) as usize);
+            }
             request.body.extend_from_slice(data);
         }
         self.ready.insert(id);
