@@ -1,0 +1,232 @@
+//! The guarantees of Connect, checked on the topics and on the table of the sink.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use klamm_service::{DEFAULT_CLUSTER, Event, Halt};
+use klamm_sim_host::{
+    CheckCode, Checker, Ending, External, LoggedRecord, Observation, Origin, Stage, Time, committed_records,
+};
+use klamm_wire::messages::Request;
+
+use super::classes::{ALIVE, PULSE_MS, STARTED};
+use super::operator::{COMPARED, FOUND_FAILED};
+use super::sink::{Place, Table, is_refused};
+use super::source::{self, FINISHED, TOPIC, is_malformed};
+use crate::support::{ERROR, event, field};
+
+pub(super) const DEAD_LETTERS: &str = "dead-letters";
+
+pub(super) const LOST: CheckCode = CheckCode::new("SOURCE", "a source record is missing, or out of order");
+pub(super) const TWICE: CheckCode =
+    CheckCode::new("TWICE", "a source record was written twice under exactly-once");
+pub(super) const ZOMBIE: CheckCode =
+    CheckCode::new("ZOMBIE", "a source task has written after its successor");
+pub(super) const SINK: CheckCode = CheckCode::new("SINK", "a sink lacks a record, or has it out of order");
+pub(super) const DEAD: CheckCode =
+    CheckCode::new("DEAD", "a bad record has no dead letter, or a good one has");
+
+/// Faults explain the failures whose traces contain one of these.
+const EXPLAINED: [&str; 3] = ["producer was fenced", "transaction has failed", "INVALID_REPLICATION_FACTOR"];
+/// How long the last transaction may take to become visible. After that its records count as lost.
+const VISIBILITY_MS: u64 = 20_000;
+
+/// What a run ends with.
+#[derive(Debug)]
+pub(super) struct Expected {
+    pub(super) is_exactly_once: bool,
+    pub(super) streams: i64,
+    pub(super) records: i64,
+    /// The tasks with their revisions.
+    pub(super) tasks: BTreeSet<(String, i64)>,
+}
+
+#[derive(Debug)]
+struct Instance {
+    /// The number of instances that have started before.
+    rank: usize,
+    task: (String, i64),
+    heard: Time,
+}
+
+#[derive(Debug)]
+pub(super) struct ConnectChecker {
+    expected: Expected,
+    table: External<Table>,
+    instances: BTreeMap<i64, Instance>,
+    /// What the operator still waits for.
+    difference: Option<String>,
+    /// When each stream was first reported as committed.
+    finished: BTreeMap<i64, Time>,
+    /// The highest offset of each partition that the sink has tried to commit.
+    commits: BTreeMap<i32, i64>,
+}
+
+impl ConnectChecker {
+    pub(super) fn new(expected: Expected, table: External<Table>) -> Self {
+        let (instances, finished, commits) = Default::default();
+        Self {
+            expected,
+            table,
+            instances,
+            difference: Some("no worker has responded".into()),
+            finished,
+            commits,
+        }
+    }
+
+    fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
+        match event.name {
+            STARTED | ALIVE => {
+                let task = (event.text("task").unwrap_or_default().to_owned(), field(event, "revision"));
+                let instance = Instance { rank: self.instances.len(), task, heard: stage.now() };
+                self.instances.entry(field(event, "instance")).or_insert(instance).heard = stage.now();
+            }
+            FINISHED => _ = self.finished.entry(field(event, "stream")).or_insert(stage.now()),
+            COMPARED => self.difference = event.text("difference").map(str::to_owned),
+            FOUND_FAILED => {
+                let trace = event.text("trace").unwrap_or_default();
+                if !EXPLAINED.iter().any(|reason| trace.contains(reason)) {
+                    stage.violate(ERROR, origin, format!("a connector or task has failed: {trace}"));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn unowned(&self, stage: &Stage) -> Option<String> {
+        let is_alive = |it: &&Instance| it.heard.after_ms(2 * PULSE_MS.cast_unsigned()) >= stage.now();
+        let mut running: Vec<_> = self.instances.values().filter(is_alive).map(|it| &it.task).collect();
+        running.sort();
+        let is_right = running.iter().copied().eq(&self.expected.tasks);
+        (!is_right)
+            .then(|| format!("the tasks and revisions {running:?} run, instead of {:?}", self.expected.tasks))
+    }
+
+    /// The first copies of each stream's records count from zero. Under exactly-once there are no others.
+    fn check_source(&self, stage: &mut Stage, log: &[LoggedRecord]) {
+        let mut streams: BTreeMap<i64, (i64, usize)> =
+            (0..self.expected.streams).map(|it| (it, (0, 0))).collect();
+        for [stream, number, instance] in log.iter().map(content) {
+            let ((next, latest), rank) =
+                (streams.get_mut(&stream).expect("a stream"), self.instances[&instance].rank);
+            let (check, text) = match self.expected.is_exactly_once {
+                true if rank < *latest => (ZOMBIE, "comes from a task that had been replaced".into()),
+                true if number < *next => (TWICE, "is in the topic twice".into()),
+                _ if number > *next => (LOST, format!("comes before record {next}")),
+                _ => {
+                    (*next, *latest) = ((*next).max(number + 1), rank);
+                    continue;
+                }
+            };
+            return stage.violate(check, format!("stream {stream}"), format!("record {number} {text}"));
+        }
+        if let Some((stream, (next, _))) = streams.iter().find(|(_, (next, _))| *next < self.expected.records)
+        {
+            stage.violate(
+                LOST,
+                format!("stream {stream}"),
+                format!("record {next} counts as committed, but is missing"),
+            );
+        }
+    }
+
+    fn check_sink(&self, stage: &mut Stage, log: &[LoggedRecord], letters: &[LoggedRecord]) {
+        let (table, place) = (self.table.state(), |record: &LoggedRecord| (record.partition, record.offset));
+        let letters: BTreeMap<Place, _> =
+            letters.iter().map(|letter| (origin_of(letter), &letter.value)).collect();
+        let consumed = log.iter().filter(|record| self.commits.get(&record.partition) > Some(&record.offset));
+        for record in consumed {
+            let (is_bad, letter) =
+                (is_malformed(content(record)[1]) || is_refused(place(record)), letters.get(&place(record)));
+            let (check, text) = match (is_bad, table.seen.contains(&place(record))) {
+                (false, false) => (SINK, "is committed, but is not in the table"),
+                (true, true) => (SINK, "is in the table, although it is bad"),
+                (true, _) if letter != Some(&&record.value) => (DEAD, "is committed, but has no dead letter"),
+                (false, _) if letter.is_some() => (DEAD, "has a dead letter, although it is good"),
+                _ => continue,
+            };
+            return stage.violate(
+                check,
+                format!("{TOPIC}-{}", record.partition),
+                format!("offset {} {text}", record.offset),
+            );
+        }
+        let mut last = BTreeMap::new();
+        if let Some((partition, offset)) =
+            table.rows.iter().find(|(it, offset)| last.insert(*it, *offset) > Some(*offset))
+        {
+            stage.violate(
+                SINK,
+                format!("{TOPIC}-{partition}"),
+                format!("offset {offset} has arrived after a later one"),
+            );
+        }
+    }
+}
+
+fn content(record: &LoggedRecord) -> [i64; 3] {
+    source::parse(record.value.as_deref().unwrap_or_default())
+}
+
+fn origin_of(letter: &LoggedRecord) -> Place {
+    let header = |name: &str| {
+        let found =
+            letter.headers.iter().find(|(key, _)| key.strip_prefix("__connect.errors.") == Some(name));
+        crate::support::number(found.and_then(|(_, value)| value.as_ref()))
+            .expect("a dead letter names its origin")
+    };
+    (header("partition") as i32, header("offset"))
+}
+
+impl Checker for ConnectChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        if &*origin.process == "operator" {
+            event(stage, origin, observation);
+        }
+        match observation {
+            Observation::Event(event) => self.on_event(stage, origin, event),
+            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
+                stage.violate(ERROR, origin, &**reason)
+            }
+            Observation::Request(Request::OffsetCommit(request)) => {
+                for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
+                    let highest = self.commits.entry(partition.partition_index).or_default();
+                    *highest = partition.committed_offset.max(*highest);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        if let Some(reason) = self.difference.clone().or_else(|| self.unowned(stage)) {
+            return Some(reason);
+        }
+        if let Some(stream) = (0..self.expected.streams).find(|stream| !self.finished.contains_key(stream)) {
+            return Some(format!("stream {stream} is not committed"));
+        }
+        let [Some(log), Some(_)] =
+            [TOPIC, DEAD_LETTERS].map(|it| committed_records(stage, DEFAULT_CLUSTER, it))
+        else {
+            return Some("a topic has no complete replica".into());
+        };
+        let ends: BTreeSet<i64> =
+            log.iter().map(content).filter(|it| it[1] + 1 == self.expected.records).map(|it| it[0]).collect();
+        let is_recent = |at: &Time| at.max(&stage.faults_end()).after_ms(VISIBILITY_MS) > stage.now();
+        if let Some((stream, _)) =
+            self.finished.iter().find(|(stream, at)| !ends.contains(stream) && is_recent(at))
+        {
+            return Some(format!("the end of stream {stream} is not visible"));
+        }
+        let behind = log.iter().find(|record| self.commits.get(&record.partition) <= Some(&record.offset))?;
+        Some(format!("the sink has not committed offset {} of partition {}", behind.offset, behind.partition))
+    }
+
+    fn check(&mut self, stage: &mut Stage) {
+        let read =
+            |topic| committed_records(stage, DEFAULT_CLUSTER, topic).expect("the run has waited for it");
+        let [log, letters] = [TOPIC, DEAD_LETTERS].map(read);
+        self.check_source(stage, &log);
+        self.check_sink(stage, &log, &letters);
+    }
+}

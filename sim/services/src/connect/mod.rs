@@ -1,0 +1,199 @@
+//! Kafka Connect: three workers run a source, and a sink that consumes its topic. An operator changes, pauses, stops and restarts
+//! both through the REST API.
+
+mod checker;
+mod classes;
+pub(crate) mod operator;
+mod sink;
+mod source;
+pub(crate) mod workers;
+
+use klamm_connect::{WorkerConfig, WorkerFlaw};
+use klamm_connect_api::{Config, ConnectorClass as _};
+use klamm_connect_tasks::Flaw;
+use klamm_service::DEFAULT_CLUSTER;
+use klamm_sim::random::Stream;
+use klamm_sim::workload::Activity;
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, External, Stage, Topic, Workload, host};
+
+use crate::groups::short_sessions;
+use crate::support::ERROR;
+use checker::{ConnectChecker, DEAD, DEAD_LETTERS, Expected, LOST, SINK, TWICE, ZOMBIE};
+use classes::{Class, setting};
+use operator::Wish;
+use source::TOPIC;
+use workers::config;
+
+/// The first ones are those of [`RUNNER_FLAWS`], and the others those of [`WORKER_FLAWS`].
+const BUGS: [Bug; 9] = [
+    Bug::new(
+        "commits-unacknowledged",
+        "a source commits the offset of a record that Kafka has not acknowledged",
+    ),
+    Bug::new(
+        "reads-aborted-offsets",
+        "an exactly-once task starts from the offsets of an aborted transaction",
+    ),
+    Bug::new(
+        "offsets-in-next-transaction",
+        "a task writes offsets in the transaction after that of their records",
+    ),
+    Bug::new("skips-fencing", "the producers of the previous generation of tasks are not fenced"),
+    Bug::new("commits-consumed", "a sink commits the offsets of records that are not durable"),
+    Bug::new(
+        "dead-letter-not-awaited",
+        "a sink commits the offset of a dead letter that is not acknowledged",
+    ),
+    Bug::new(WORKER_FLAWS[0].slug(), "exactly-once tasks start before the previous generation is fenced"),
+    Bug::new(WORKER_FLAWS[1].slug(), "a worker that has lost its membership keeps running its tasks"),
+    Bug::new(WORKER_FLAWS[2].slug(), "a connector that hangs while it starts blocks its worker (KAFKA-9374)"),
+];
+const RUNNER_FLAWS: [Flaw; 6] = [
+    Flaw::CommitsUnacknowledged,
+    Flaw::ReadsAbortedOffsets,
+    Flaw::OffsetsInNextTransaction,
+    Flaw::SkipsFencing,
+    Flaw::CommitsConsumed,
+    Flaw::DeadLetterNotAwaited,
+];
+const WORKER_FLAWS: [WorkerFlaw; 3] =
+    [WorkerFlaw::TasksStartUnfenced, WorkerFlaw::LostWorkerKeepsTasks, WorkerFlaw::HungConnectorBlocksWorker];
+
+pub(crate) struct Connect;
+
+impl Workload for Connect {
+    fn name(&self) -> &str {
+        "connect"
+    }
+
+    fn description(&self) -> &str {
+        "three Kafka Connect workers with a source and a sink, with and without exactly-once"
+    }
+
+    fn checks(&self) -> &[CheckCode] {
+        &[LOST, TWICE, ZOMBIE, SINK, DEAD, ERROR]
+    }
+
+    fn bugs(&self) -> &[Bug] {
+        &BUGS
+    }
+
+    fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
+        let topics = [Topic::new(TOPIC, draw.partitions(1, 3)), Topic::new(DEAD_LETTERS, 1)];
+        let topics = topics.into_iter().chain(workers::internal_topics(draw));
+        vec![topics.fold(Cluster::new(DEFAULT_CLUSTER), Cluster::topic)]
+    }
+
+    fn configure(&self, random: &mut Stream, config: &mut klamm_core::config::Config) {
+        short_sessions(random, config);
+    }
+
+    fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
+        let duration_ms = stage.faults_end().as_ms() as u32;
+        let draw = stage.draw();
+        let is_exactly_once = draw.random.chance(600_000);
+        let (streams, records) = (draw.partitions(2, 4), draw.records(30, 80));
+        let source = history(draw, source_config(streams, records, duration_ms), duration_ms, vary_source);
+        let sink = sink_config(draw);
+        let sink = history(draw, sink, duration_ms, vary_sink);
+        let hung = config([("name", "hung"), ("connector.class", Class::Hung.name())]);
+        let hung = draw.random.chance(300_000).then(|| Wish::new(hung));
+        let tasks = [&source, &sink].into_iter().filter_map(|wishes| wishes.last()).flat_map(
+            |Wish { config, .. }| {
+                (0..setting(config, "tasks.max"))
+                    .map(|task| (format!("{}-{task}", config["name"]), setting(config, "revision")))
+            },
+        );
+        let expected = Expected {
+            is_exactly_once,
+            streams: streams.into(),
+            records: records.into(),
+            tasks: tasks.collect(),
+        };
+
+        let properties = workers::properties(draw, is_exactly_once);
+        let mut worker = WorkerConfig::distributed(&properties, [7; 32]).expect("the properties are valid");
+        worker.runner.flaw =
+            RUNNER_FLAWS.into_iter().zip(BUGS).find(|(_, bug)| stage.has_bug(bug.name)).map(|it| it.0);
+        worker.flaw = WORKER_FLAWS.into_iter().find(|flaw| stage.has_bug(flaw.slug()));
+        let table = External::default();
+        let mut processes = workers::workers(stage, &worker, &classes::catalog(), &table);
+        processes.push(operator::operator(source.into_iter().chain(sink).chain(hung).collect()));
+        host(stage, processes, ConnectChecker::new(expected, table))
+    }
+}
+
+fn source_config(streams: u32, records: u32, duration_ms: u32) -> Config {
+    let mut source = config([("name", "source"), ("connector.class", Class::Source.name())]);
+    source.extend(config([("streams", streams), ("records", records), ("gap.ms", duration_ms / records)]));
+    // The topic exists, so this only makes each task look for it.
+    source.extend(config([
+        ("topic.creation.default.partitions", 1),
+        ("topic.creation.default.replication.factor", -1),
+    ]));
+    source
+}
+
+fn sink_config(draw: &mut Draw) -> Config {
+    config([
+        ("name", "sink"),
+        ("connector.class", Class::Sink.name()),
+        ("topics", TOPIC),
+        ("value.converter", "org.apache.kafka.connect.json.JsonConverter"),
+        ("value.converter.schemas.enable", "false"),
+        ("errors.tolerance", "all"),
+        ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
+        ("errors.deadletterqueue.context.headers.enable", "true"),
+        ("consumer.override.isolation.level", "read_committed"),
+        (
+            "consumer.override.partition.assignment.strategy",
+            *draw.random.pick(&["range", "cooperative-sticky"]),
+        ),
+        ("consumer.override.group.protocol", *draw.random.pick(&["classic", "classic", "consumer"])),
+    ])
+}
+
+fn vary_source(draw: &mut Draw, source: &mut Config) {
+    source.extend(config([("transaction.boundary", draw.random.pick(&["poll", "interval", "connector"]))]));
+    source.extend(config([("producer.override.linger.ms", draw.random.pick(&[0, 5, 100]))]));
+    // A connector can move to an offsets topic of its own. It cannot move back, because the worker's has only copies.
+    if draw.random.chance(150_000) {
+        source.extend(config([("offsets.storage.topic", "source-offsets")]));
+    }
+}
+
+fn vary_sink(draw: &mut Draw, sink: &mut Config) {
+    let lingers = [("linger.ms", [0, 30, 400]), ("producer.override.linger.ms", [0, 5, 300])];
+    sink.extend(config(lingers.map(|(key, choices)| (key, *draw.random.pick(&choices)))));
+    sink.extend(config([("consumer.override.max.poll.records", draw.random.pick(&[1, 4, 500]))]));
+}
+
+/// The wishes for one connector. The last one lets it run.
+fn history(
+    draw: &mut Draw,
+    mut current: Config,
+    duration_ms: u32,
+    vary: fn(&mut Draw, &mut Config),
+) -> Vec<Wish> {
+    let mut times: Vec<u32> =
+        (0..draw.between(0, 4)).map(|_| draw.between(1, duration_ms)).chain([0]).collect();
+    times.sort_unstable();
+    let mut wishes: Vec<Wish> = Vec::new();
+    for (revision, at_ms) in (0..).zip(&times) {
+        let (is_first, is_last) = (wishes.is_empty(), wishes.len() + 1 == times.len());
+        let changes = is_first || draw.random.chance(650_000);
+        if changes {
+            current.extend(config([("revision", revision), ("tasks.max", draw.between(1, 3))]));
+            vary(draw, &mut current);
+        }
+        let state =
+            if is_last || changes { "RUNNING" } else { *draw.random.pick(&["RUNNING", "PAUSED", "STOPPED"]) };
+        wishes.push(Wish {
+            at_ms: *at_ms,
+            config: current.clone(),
+            state,
+            restarts: !changes && state == "RUNNING",
+        });
+    }
+    wishes
+}
