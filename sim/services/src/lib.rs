@@ -5,6 +5,8 @@
 #![forbid(unsafe_code)]
 
 mod admin;
+#[cfg(feature = "connect")]
+mod connect;
 mod copier;
 mod groups;
 mod members;
@@ -34,5 +36,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(registry::Registries),
         #[cfg(feature = "rest")]
         Arc::new(rest::Rest),
+        #[cfg(feature = "connect")]
+        Arc::new(connect::Connect),
     ]
 }
