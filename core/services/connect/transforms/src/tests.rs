@@ -104,6 +104,17 @@ fn an_envelope_is_written_as_it_was_read() {
 }
 
 #[test]
+fn a_null_within_a_default_follows_replace_null_with_default() {
+    let text = r#"{"schema":{"type":"array","items":{"type":"int8","optional":true,"default":1},"optional":false,"default":[null]},"payload":[]}"#;
+    for (replaces, expected) in [(false, text.into()), (true, text.replace("[null]", "[1]"))] {
+        let mut task =
+            Task::new(&format!("value.converter=Json; value.converter.replace.null.with.default={replaces}"));
+        let record = task.decode(text).unwrap();
+        assert_eq!(task.encode(&record).unwrap(), expected);
+    }
+}
+
+#[test]
 fn a_failure_names_stage_and_class_but_no_data() {
     let failure = Task::new("").decode(r#"{"card":"secret"}"#).unwrap_err();
     assert_eq!(
@@ -180,7 +191,7 @@ fn registry_converters_register_a_schema_once_and_read_their_records() {
     let schema = Schema::new(Kind::Struct(fields)).with_name(Some("Order".into()));
     let order = |state| Value::Struct(vec![Value::Int32(7), state]);
     let record = Record::new("orders".into(), Data::default(), Data::new(schema, order(Value::Null)));
-    for class in ["AvroConverter", "ProtobufConverter"] {
+    for class in ["AvroConverter", "ProtobufConverter", "JsonSchemaConverter"] {
         let connector =
             format!("value.converter={class}; value.converter.schema.registry.url=http://127.0.0.1:1");
         let mut task = Task::new(&connector);

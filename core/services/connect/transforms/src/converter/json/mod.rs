@@ -63,8 +63,9 @@ impl Json {
     pub(super) fn new(settings: &Settings) -> Result<Self, Invalid> {
         let replaces_null = settings.boolean("replace.null.with.default");
         let content = settings.text("schema.content").filter(|text| !text.is_empty());
-        let fixed =
-            content.map_or(Ok(None), schema::parse).map_err(|error| Invalid::new("schema.content", error))?;
+        let fixed = content
+            .map_or(Ok(None), |text| schema::parse(text, replaces_null))
+            .map_err(|error| Invalid::new("schema.content", error))?;
         Ok(Self {
             has_envelope: settings.boolean("schemas.enable"),
             fixed,
@@ -148,7 +149,7 @@ impl Json {
         if let Some(known) = self.schemas.get(text) {
             return Ok(known.clone());
         }
-        let schema = schema::parse(text)?;
+        let schema = schema::parse(text, self.writer.replaces_null)?;
         self.schema_bytes += text.len();
         if self.schemas.len() == cache::ENTRIES || self.schema_bytes > CACHE_BYTES {
             (self.schemas, self.schema_bytes) = (BTreeMap::new(), text.len());

@@ -36,24 +36,25 @@ const LOGICAL: [(&str, Kind); 4] = [
     ("int64", Kind::Timestamp),
 ];
 
-/// `None` for the schema `null`.
-pub(super) fn parse(text: &str) -> Result<Option<Schema>, Error> {
-    if text == "null" { Ok(None) } else { Node::new(text, 0)?.schema().map(Some) }
+/// `None` for the schema `null`. `replaces_null` applies to the nulls within default values.
+pub(super) fn parse(text: &str, replaces_null: bool) -> Result<Option<Schema>, Error> {
+    if text == "null" { Ok(None) } else { Node::new(text, 0, replaces_null)?.schema().map(Some) }
 }
 
 /// The attributes of a schema. As in Java, one of the wrong type is ignored.
 struct Node<'a> {
     attributes: BTreeMap<String, &'a RawValue>,
     depth: usize,
+    replaces_null: bool,
 }
 
 impl<'a> Node<'a> {
-    fn new(text: &'a str, depth: usize) -> Result<Self, Error> {
+    fn new(text: &'a str, depth: usize, replaces_null: bool) -> Result<Self, Error> {
         if depth > limits::SCHEMA_DEPTH {
             return Err(invalid(format!("it is nested more than {} levels deep", limits::SCHEMA_DEPTH)));
         }
         let attributes = serde_json::from_str(text).map_err(|_| invalid("it is not a JSON object"))?;
-        Ok(Self { attributes, depth })
+        Ok(Self { attributes, depth, replaces_null })
     }
 
     fn schema(&self) -> Result<Schema, Error> {
@@ -77,13 +78,13 @@ impl<'a> Node<'a> {
             .with_doc(self.get("doc"))
             .with_parameters(parameters);
         let Some(default) = self.attributes.get("default") else { return Ok(schema) };
-        let default = Reader::new(true).read(Some(&schema), default.get());
+        let default = Reader::new(self.replaces_null).read(Some(&schema), default.get());
         Ok(schema
             .with_default(default.map_err(|error| invalid(format!("a default value is invalid: {error}")))?))
     }
 
     fn kind(&self, type_name: &str) -> Result<Kind, Error> {
-        let child = |raw: &'a RawValue| Self::new(raw.get(), self.depth + 1);
+        let child = |raw: &'a RawValue| Self::new(raw.get(), self.depth + 1, self.replaces_null);
         let schema_of = |name: &str| child(self.require(name)?)?.schema();
         let field = |raw| {
             let node = child(raw)?;
