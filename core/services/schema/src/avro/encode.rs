@@ -158,12 +158,10 @@ impl Encoder<'_> {
         let nodes = union.branches.iter().map(|&id| &self.graph[id]);
         let ranked = nodes.enumerate().filter_map(|(at, node)| {
             let distance = distance(self.graph, node, typed.value)?;
-            let is_named = label.is_some_and(|it| {
-                it == node.label()
-                    || it == node.short_label()
-                    || Some(it) == node.text_property("connect.name")
-            });
-            Some((!is_named, distance, at))
+            // A name without a namespace may also be the short name of another branch.
+            let names = [Some(node.label()), node.text_property("connect.name"), Some(node.short_label())];
+            let match_rank = label.and_then(|_| names.iter().position(|name| *name == label));
+            Some((match_rank.unwrap_or(names.len()), distance, at))
         });
         let position = match (typed.value, union.null) {
             (Value::Null, null) => null,

@@ -48,7 +48,9 @@ impl Parsed {
             _ => None,
         };
         let imports: Vec<_> = references.iter().filter_map(graph_of).collect();
-        let graph = Arc::new(parse::parse(text, &imports, Checks::Structure)?);
+        let parse = |checks| parse::parse(text, &imports, checks);
+        let graph =
+            Arc::new(parse(Checks::Structure).or_else(|error| parse(Checks::Legacy).map_err(|_| error))?);
         Ok(Self { source: text.into(), graph, imports })
     }
 

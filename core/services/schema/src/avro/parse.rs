@@ -22,6 +22,8 @@ const FIELD_ATTRIBUTES: &[&str] = &["name", "type", "doc", "default", "order", "
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Checks {
+    /// As `Structure`, but an enclosing record without a namespace is also found from inside a namespace, as before Avro 1.12.
+    Legacy,
     /// What is needed to read and write records.
     Structure,
     /// Also the characters of names, and default values.
@@ -38,6 +40,7 @@ pub(super) fn parse(text: &str, imports: &[Arc<Graph>], checks: Checks) -> Resul
         exports: exports(imports)?,
         graph: Graph::default(),
         defined: BTreeSet::new(),
+        unfinished: BTreeSet::new(),
         forward: Vec::new(),
         repeated: Vec::new(),
         defaults: Vec::new(),
@@ -58,6 +61,8 @@ struct Parser<'a> {
     graph: Graph,
     /// The named types whose definition has started.
     defined: BTreeSet<Id>,
+    /// Those whose definition has not ended.
+    unfinished: BTreeSet<Id>,
     /// Names that were used before their definition.
     forward: Vec<(Id, &'a Json)>,
     /// Second definitions of a name.
@@ -94,11 +99,14 @@ impl<'a> Parser<'a> {
         if let Some(shape) = Shape::primitive(text) {
             return Ok(self.graph.push(Node::new(shape)));
         }
+        let qualified = Name::new(text, namespace);
         let is_known = |name: &Name| {
-            self.graph.names.get(&name.full).is_some_and(|id| self.defined.contains(id))
+            let is_visible = |id: &Id| {
+                *name == qualified || self.checks == Checks::Legacy || !self.unfinished.contains(id)
+            };
+            self.graph.names.get(&name.full).is_some_and(|id| self.defined.contains(id) && is_visible(id))
                 || self.exports.contains_key(&*name.full)
         };
-        let qualified = Name::new(text, namespace);
         self.check_length(at, &qualified.full)?;
         if let Some(name) = [&qualified, &Name::new(text, "")].into_iter().find(|name| is_known(name)) {
             return Ok(self.graph.slot(name));
@@ -137,11 +145,13 @@ impl<'a> Parser<'a> {
         }
         let id = self.graph.slot(&name);
         let is_first = self.defined.insert(id);
+        self.unfinished.insert(id);
         let shape = match keyword {
             "enum" => Shape::Enum(self.symbols(json, &name)?),
             "fixed" => Shape::Fixed(self.size(json, &name)?),
             _ => Shape::Record(self.record(json, &name)?),
         };
+        self.unfinished.remove(&id);
         let aliases = self.aliases(json)?.iter().map(|alias| Name::new(alias, name.namespace())).collect();
         let (doc, aliases) = (doc(json), distinct(aliases));
         let is_exported = self.exports.contains_key(&*name.full);
@@ -255,7 +265,7 @@ impl<'a> Parser<'a> {
 
     fn check_name(&self, at: &Json, part: &str) -> Result<(), SchemaError> {
         self.check_length(at, part)?;
-        if self.checks == Checks::Structure || name::is_valid(part) {
+        if self.checks != Checks::All || name::is_valid(part) {
             return Ok(());
         }
         let rule = "it must consist of letters, digits and underscores, and not start with a digit";

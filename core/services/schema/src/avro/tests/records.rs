@@ -171,3 +171,12 @@ fn fields_are_matched_by_name_and_decimals_keep_their_digits() {
         assert_eq!(encode(price).unwrap_err().path, "price");
     }
 }
+
+#[test]
+fn a_branch_without_a_namespace_is_not_mistaken_for_one_with_the_same_short_name() {
+    let union = json!([record("a.A", &[("x", json!("long"))]), record("A", &[("x", json!("string"))])]);
+    let (codec, mut out) = (parse(&union).codec(&[]).unwrap(), Vec::new());
+    let payload = [2, 2, b'a'];
+    codec.encode(&codec.schema().unwrap(), &codec.decode(&payload).unwrap(), &mut out).unwrap();
+    assert_eq!(out, payload);
+}

@@ -51,6 +51,13 @@ fn a_stored_schema_may_have_invalid_names_and_defaults() {
 }
 
 #[test]
+fn a_stored_schema_may_refer_to_an_enclosing_record_without_a_namespace() {
+    let json = record("Outer", &[("inner", record("a.Inner", &[("outer", json!(["null", "Outer"]))]))]);
+    let definition = Definition::parse(Format::Avro, &json.to_string(), Vec::new()).unwrap();
+    assert!(definition.check_new().unwrap_err().message.contains("a.Outer is not defined"));
+}
+
+#[test]
 fn referenced_types_are_printed_by_name_and_compared_by_content() {
     let customer = |zip: &str| {
         let address = parse(&record("a.Address", &[("zip", json!(zip))]));

@@ -181,7 +181,7 @@ impl Generator {
             return self.document(root, target, depth);
         }
         for key in ["enum", "oneOf", "anyOf", "allOf"] {
-            if let Some(list) = schema[key].as_array().filter(|_| !self.0.one_in(4)) {
+            if let Some(list) = schema[key].as_array().filter(|it| !it.is_empty() && !self.0.one_in(4)) {
                 let chosen = &list[self.0.below(list.len())];
                 return if key == "enum" { chosen.clone() } else { self.document(root, chosen, depth) };
             }

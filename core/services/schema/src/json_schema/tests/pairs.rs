@@ -1,9 +1,9 @@
 //! Verdicts on generated pairs, checked with the validator. `KLAMM_SCHEMA_PAIRS` sets their number.
 
+use super::broken;
 use super::generate::Generator;
-use super::{broken, try_parse};
-use crate::Policy;
 use crate::test_rng::{Rng, pair_count};
+use crate::{Definition, Format, Policy};
 
 #[test]
 fn a_compatible_reader_accepts_every_document_of_the_writer() {
@@ -12,7 +12,9 @@ fn a_compatible_reader_accepts_every_document_of_the_writer() {
     for seed in 0.. {
         let mut generator = Generator(Rng::new(seed));
         let schemas = generator.pair();
-        let [Ok(reader), Ok(writer)] = schemas.each_ref().map(|it| try_parse(&it.to_string())) else {
+        let [Ok(reader), Ok(writer)] =
+            schemas.each_ref().map(|it| Definition::parse(Format::Json, &it.to_string(), Vec::new()))
+        else {
             continue;
         };
         if schemas[0] == schemas[1] {
