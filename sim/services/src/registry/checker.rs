@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event, Halt};
+use klamm_common::types::TopicPartition;
+use klamm_service::{DEFAULT_CLUSTER, Event, Halt, Str};
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, committed_records};
+use klamm_wire::messages::{ListOffsetsRequest, Request};
 use serde_json::Value;
 
 use super::client::{SHARED, instance_name};
@@ -33,6 +35,8 @@ pub(super) struct RegistryChecker {
     acknowledged: Versions,
     /// The clients whose last registration began after the faults.
     began_after_faults: BTreeSet<Origin>,
+    /// For each client: the instances that a deposed broker has told the end of the topic since its last registration began.
+    misled: BTreeMap<Origin, BTreeSet<Str>>,
     /// The instances that have not registered a new schema since the faults.
     unproven: BTreeSet<i64>,
 }
@@ -68,6 +72,34 @@ impl RegistryChecker {
                 subject,
                 format!("version {version} was acknowledged for schemas {other} and {schema}"),
             );
+        }
+    }
+
+    fn on_end_offset(&mut self, stage: &Stage, origin: &Origin, request: &ListOffsetsRequest) {
+        let newest = stage.leader_epoch(0, &TopicPartition { topic: TOPIC.into(), partition: 0 });
+        let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+        if partitions.any(|it| it.current_leader_epoch >= 0 && Some(it.current_leader_epoch) < newest) {
+            self.misled.values_mut().for_each(|instances| _ = instances.insert(origin.process.clone()));
+        }
+    }
+
+    /// An instance that a deposed broker has misled may lack the writes that went through other instances.
+    fn on_missed(&self, stage: &mut Stage, origin: &Origin, event: &Event) {
+        let (misled, subject) = (&self.misled[origin], event.text("subject").unwrap_or_default());
+        match event.text("instance") {
+            Some(name) if event.text("writer") != Some(name) && misled.iter().any(|it| &**it == name) => {}
+            Some(name) => {
+                let version = field(event, "version");
+                stage.violate(
+                    UNSEEN,
+                    name,
+                    format!("it lacks the acknowledged version {version} of {subject}"),
+                );
+            }
+            None if misled.is_empty() => {
+                stage.violate(UNSEEN, subject, "it was registered, but cannot be deleted")
+            }
+            None => {}
         }
     }
 
@@ -128,20 +160,18 @@ impl Checker for RegistryChecker {
         if let Observation::Ended(Ending::Halted(Halt::Failed(reason))) = observation {
             stage.violate(ERROR, origin, format!("it has stopped: {reason}"));
         }
+        if let Observation::Response { request: Request::ListOffsets(request), .. } = observation {
+            self.on_end_offset(stage, origin, request);
+        }
         let Some(event) = event(stage, origin, observation) else { return };
         match event.name {
-            "registering" if stage.is_healed() => _ = self.began_after_faults.insert(origin.clone()),
+            "registering" => {
+                self.misled.insert(origin.clone(), BTreeSet::new());
+                self.began_after_faults.extend(stage.is_healed().then(|| origin.clone()));
+            }
             "registered" => self.on_registered(stage, origin, event),
             "read" => self.on_id(stage, field(event, "id"), field(event, "schema").unsigned_abs()),
-            "missed a write" => {
-                let text = |key| event.text(key).unwrap_or_default();
-                let (subject, version) = (text("subject"), field(event, "version"));
-                stage.violate(
-                    UNSEEN,
-                    text("instance"),
-                    format!("it lacks the acknowledged version {version} of {subject}"),
-                );
-            }
+            "missed a write" | "missed a subject" => self.on_missed(stage, origin, event),
             _ => {}
         }
     }

@@ -105,7 +105,8 @@ impl HttpClient {
         let field = |name: &str| body[name].as_i64().unwrap_or(-1);
         let missed = |write: &Acknowledged| {
             let event = Event::info("missed a write").with("subject", &*write.subject);
-            event.with("version", write.version).with("instance", instance_name(instance))
+            let event = event.with("version", write.version).with("instance", instance_name(instance));
+            event.with("writer", instance_name(write.instance))
         };
         match (step, head.status) {
             (_, StatusCode::INTERNAL_SERVER_ERROR) | (Step::Register(..), StatusCode::CONFLICT) => {}
@@ -135,6 +136,9 @@ impl HttpClient {
             (Step::Delete(_, true), StatusCode::OK) => {}
             // A repeated attempt of the registration was delayed, and has added a version.
             (Step::Delete(_, true), StatusCode::NOT_FOUND) if field("error_code") == 40405 => {}
+            (Step::Delete(subject, _), StatusCode::NOT_FOUND) if field("error_code") == 40401 => {
+                cx.observe(Event::info("missed a subject").with("subject", subject));
+            }
             (step, status) => unexpected(cx, format!("{step:?} was answered with {status}: {body}")),
         }
         None

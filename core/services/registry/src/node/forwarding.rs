@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use klamm_common::types::Offset;
 use klamm_service::http::header::EXPECT;
 use klamm_service::http::{HeaderName, HeaderValue};
-use klamm_service::{Caller, Principal, Proof, RequestHead};
+use klamm_service::{Caller, Principal, Proof, RequestHead, ResponseHead};
 
+use crate::api::Response;
 use crate::error::{Code, Result};
 use crate::permissions::{Operation, Permissions};
 
@@ -18,6 +20,17 @@ use crate::permissions::{Operation, Permissions};
 const FORWARDED: HeaderName = HeaderName::from_static("klamm-forwarded");
 /// The user name in Base64; empty for an anonymous caller.
 const PRINCIPAL: HeaderName = HeaderName::from_static("klamm-principal");
+
+/// In the leader's response: the offset that a follower must read before it can show the write.
+const OFFSET: HeaderName = HeaderName::from_static("klamm-offset");
+
+pub(super) fn with_offset(response: Response, offset: Offset) -> Response {
+    response.header(OFFSET, offset.into())
+}
+
+pub(super) fn offset(head: &ResponseHead) -> Option<Offset> {
+    head.headers.get(OFFSET)?.to_str().ok()?.parse().ok()
+}
 
 pub(super) fn is_forwarded(head: &RequestHead) -> bool {
     head.headers.contains_key(FORWARDED)

@@ -57,9 +57,9 @@ impl Instance {
             written = written.or(self.writer.stop(cx));
         }
         let was_idle = self.writer.is_idle();
-        written = written.or(self.writer.drive(cx, input, &mut self.log, &self.config));
+        written = written.or(self.writer.drive(cx, input, &self.log, &self.config));
         let has_become_idle = self.writer.is_idle() && !was_idle;
-        if has_become_idle && written.is_none() {
+        if has_become_idle {
             self.record_last_ids();
         }
         Changes { has_progressed: progress != Progress::None || has_new_leader || has_become_idle, written }

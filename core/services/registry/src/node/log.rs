@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use klamm_client::consumer::{ConsumerRecord, RequestId};
 use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_common::types::Offset;
 use klamm_service::{Client, Cx, Event, Input, Timestamp};
 
 use super::setup::bounded;
@@ -13,9 +14,15 @@ use crate::model::parser::Parser;
 use crate::model::record::Record;
 use crate::model::state::State;
 
-/// Once it is reached, the state contains every write that was committed before the ticket was taken.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Ticket(u64);
+/// A point in the topic that the state has to reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ticket {
+    /// The end that the partition's leader reports in the catch-up with this number. A deposed broker that does not know it
+    /// yet reports an old end, so no write may be decided on this alone.
+    End(u64),
+    /// The record at this offset.
+    Record(Offset),
+}
 
 /// The key and the value of a record.
 pub(super) type Encoded = (Bytes, Option<Bytes>);
@@ -23,7 +30,7 @@ pub(super) type Encoded = (Bytes, Option<Bytes>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Progress {
     None,
-    /// A ticket was reached.
+    /// A ticket may have been reached.
     CaughtUp,
     /// The topic was deleted and created again.
     Replaced,
@@ -38,10 +45,12 @@ pub(super) struct Log {
     is_loaded: bool,
     /// Other spellings of a key in the topic. Compaction compares bytes, so a change is written under each of them.
     spellings: BTreeMap<Vec<u8>, BTreeSet<Bytes>>,
-    reached: Ticket,
-    wanted: Ticket,
+    last_offset: Option<Offset>,
+    /// The numbers of the last catch-up that has ended, and of the last one that is needed.
+    reached: u64,
+    wanted: u64,
     /// The one catch-up that runs, and when it began.
-    running: Option<(Ticket, Timestamp)>,
+    running: Option<(u64, Timestamp)>,
 }
 
 impl Log {
@@ -58,13 +67,22 @@ impl Log {
 
     pub(super) fn catch_up(&mut self, cx: &mut Cx<'_, ()>) -> Ticket {
         // A catch-up that runs already may have asked for the end of the topic too early.
-        self.wanted = Ticket(self.running.map_or(self.reached, |(ticket, _)| ticket).0 + 1);
+        self.wanted = self.running.map_or(self.reached, |(number, _)| number) + 1;
         self.maybe_catch_up(cx);
-        self.wanted
+        Ticket::End(self.wanted)
     }
 
     pub(super) fn has_reached(&self, ticket: Ticket) -> bool {
-        self.is_loaded && self.reached >= ticket
+        self.is_loaded
+            && match ticket {
+                Ticket::End(number) => self.reached >= number,
+                Ticket::Record(offset) => self.last_offset >= Some(offset),
+            }
+    }
+
+    /// The offset of the last record that was read.
+    pub(super) fn last_offset(&self) -> Option<Offset> {
+        self.last_offset
     }
 
     /// Since when the reader has tried to reach the end of the topic.
@@ -98,14 +116,18 @@ impl Log {
     fn on_outcome(&mut self, cx: &mut Cx<'_, ()>, outcome: ReaderOutcome) -> Progress {
         let unreadable = |reason: String| Event::warn("cannot read the schemas topic").with("reason", reason);
         match outcome {
-            ReaderOutcome::Records(records) => records.iter().for_each(|record| self.apply(cx, record)),
+            ReaderOutcome::Records(records) => {
+                let records = records.iter().filter(|record| record.partition.partition == 0);
+                records.for_each(|record| self.apply(cx, record));
+                return Progress::CaughtUp;
+            }
             ReaderOutcome::Loaded => {
                 self.is_loaded = true;
                 cx.observe(Event::info("schemas loaded").with("schemas", self.state.schema_count()));
                 return Progress::CaughtUp;
             }
             ReaderOutcome::CaughtUp(RequestId(number)) => {
-                (self.reached, self.running) = (Ticket(number), None);
+                (self.reached, self.running) = (number, None);
                 self.maybe_catch_up(cx);
                 return Progress::CaughtUp;
             }
@@ -132,11 +154,12 @@ impl Log {
             && self.wanted > self.reached
         {
             self.running = Some((self.wanted, cx.now.monotonic));
-            reader.command(cx, ReaderCommand::CatchUp(RequestId(self.wanted.0)));
+            reader.command(cx, ReaderCommand::CatchUp(RequestId(self.wanted)));
         }
     }
 
     fn apply(&mut self, cx: &mut Cx<'_, ()>, read: &ConsumerRecord) {
+        self.last_offset = Some(read.offset);
         let key = read.key.as_deref().unwrap_or_default();
         match Record::decode(key, read.value.as_deref()) {
             Ok(Some(record)) => {

@@ -113,7 +113,7 @@ impl Registry {
         }
         match response {
             Some(response) => {
-                response.send(cx, id, pending.media_type());
+                pending.respond(cx, id, &self.instance, response);
                 self.pending.remove(&id);
             }
             None => self.wake_at = earliest([self.wake_at, Some(pending.next_deadline(cx.now.monotonic))]),

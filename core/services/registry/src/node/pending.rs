@@ -3,8 +3,8 @@
 use std::mem;
 
 use bytes::Bytes;
-use klamm_service::http::HeaderValue;
 use klamm_service::http::header::WARNING;
+use klamm_service::http::{HeaderValue, StatusCode};
 use klamm_service::{Body, CloseReason, Cx, ExchangeId, ResponseHead, Str, Timestamp};
 
 use super::election::Leader;
@@ -66,14 +66,25 @@ impl Pending {
         } else {
             RegistryFlaw::ReadWithoutCatchUp
         };
-        let ticket = if flaw.is_on(instance.config.flaw) { Ticket::default() } else { ticket };
+        let ticket = if flaw.is_on(instance.config.flaw) { Ticket::End(0) } else { ticket };
         let stage = Stage::CatchingUp(ticket, (!endpoint.access.is_write()).then_some(stale_at));
         let deadline = now.after_ms(instance.config.request_timeout_ms.into());
         Self { endpoint, request, stage, deadline, failure: None }
     }
 
-    pub(super) fn media_type(&self) -> &'static str {
-        Response::media_type(&self.request.head.headers)
+    pub(super) fn respond(
+        &self,
+        cx: &mut Cx<'_, ()>,
+        id: ExchangeId,
+        instance: &Instance,
+        mut response: Response,
+    ) {
+        if let Some(offset) =
+            instance.log.last_offset().filter(|_| forwarding::is_forwarded(&self.request.head))
+        {
+            response = forwarding::with_offset(response, offset);
+        }
+        response.send(cx, id, Response::media_type(&self.request.head.headers));
     }
 
     pub(super) fn is_writing(&self) -> bool {
@@ -155,7 +166,8 @@ impl Pending {
         if !head.status.is_success() {
             return Some(response);
         }
-        self.stage = Stage::Answered(instance.log.catch_up(cx), response);
+        let ticket = forwarding::offset(head).map_or_else(|| instance.log.catch_up(cx), Ticket::Record);
+        self.stage = Stage::Answered(ticket, response);
         None
     }
 
@@ -200,11 +212,13 @@ impl Pending {
         (self.stage, self.failure) = (Stage::Queued(at), Some(failure));
     }
 
-    /// A request that needs no write is answered by any instance.
+    /// A request that needs no write is answered by any instance, but the leader confirms that a write conflicts with the state.
     fn decide(&mut self, cx: &mut Cx<'_, ()>, instance: &mut Instance) -> Option<Response> {
         let (response, records) =
             instance.execute(self.endpoint, &self.request, matches!(self.stage, Stage::Queued(_)));
-        if records.is_empty() {
+        let is_refused = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&response.head.status);
+        let needs_writer = self.endpoint.access.is_write() && is_refused && !instance.writer.is_idle();
+        if records.is_empty() && !needs_writer {
             return Some(response);
         }
         if !instance.writer.is_idle() {

@@ -1,11 +1,13 @@
 //! Writes one transaction at a time, and allows a decision only on a state that is known to be complete.
 //!
 //! All instances use one transactional id. Taking it fences every earlier producer and ends its transaction. The writer then
-//! reads the topic to its end. From then on, either no other instance has written, or this one can no longer commit.
+//! commits a barrier record, and waits until it has read it back, as it does after each write. From then on, either the state
+//! has all that others have written, or this producer can no longer commit.
 
 use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
+use klamm_common::types::Offset;
 use klamm_service::{Client, Cx, Event, Input, Timestamp, earliest};
 use klamm_wire::ErrorCode;
 
@@ -16,6 +18,8 @@ use crate::flaw::RegistryFlaw;
 
 /// The topic's `max.message.bytes` is the limit that counts.
 const BUFFER_BYTES: usize = 256 << 20;
+/// The key that other registries use for the same purpose.
+const BARRIER: &str = r#"{"keytype":"NOOP","magic":0}"#;
 const BACKOFF_MS: u64 = 100;
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;
 
@@ -23,8 +27,9 @@ const BACKOFF_DOUBLINGS_MAX: u32 = 4;
 /// |---|---|---|
 /// | off | due | the instance is elected |
 /// | due | fencing | the backoff is over: a new producer takes the transactional id |
-/// | fencing, writing | catching up | it has the id, or its transaction is committed |
-/// | catching up | idle | the state contains everything up to that moment |
+/// | fencing | writing | it has the id, and writes the barrier |
+/// | writing | catching up | the transaction is committed |
+/// | catching up | idle | the last record of the transaction has been read |
 /// | idle | writing | a request was decided |
 /// | any but off | due | the producer has failed, whatever became of its transaction |
 /// | any | off | the instance is deposed |
@@ -59,6 +64,8 @@ pub(super) struct Writer {
     unsent: Vec<Encoded>,
     failures: u32,
     last_record: u64,
+    /// The offset of `last_record`, once the broker has reported it.
+    last_offset: Option<Offset>,
 }
 
 impl Writer {
@@ -94,6 +101,7 @@ impl Writer {
 
     fn send(&mut self, cx: &mut Cx<'_, ()>, config: &RegistryConfig) {
         let producer = self.producer.as_mut().expect("a write has a producer");
+        self.last_offset = None;
         producer.command(cx, ProducerCommand::BeginTransaction);
         for (key, value) in std::mem::take(&mut self.unsent) {
             self.last_record += 1;
@@ -114,7 +122,7 @@ impl Writer {
         &mut self,
         cx: &mut Cx<'_, ()>,
         input: &mut Input<()>,
-        log: &mut Log,
+        log: &Log,
         config: &RegistryConfig,
     ) -> Option<Written> {
         if matches!(self.phase, Phase::Due(at) if at <= cx.now.monotonic) {
@@ -124,14 +132,20 @@ impl Writer {
         let mut written = None;
         while let Some(outcome) = self.producer.as_mut().and_then(Client::outcome) {
             match outcome {
-                ProducerOutcome::Initialized => self.phase = Phase::CatchingUp(log.catch_up(cx)),
-                ProducerOutcome::TransactionEnded { committed: true } => {
-                    let ticket = log.catch_up(cx);
+                ProducerOutcome::Initialized => {
+                    (self.phase, self.unsent) = (Phase::Writing, vec![(BARRIER.into(), None)])
+                }
+                ProducerOutcome::Delivered { record, offset, .. } if record.0 == self.last_record => {
+                    self.last_offset = offset
+                }
+                ProducerOutcome::TransactionEnded { committed } => {
+                    // A broker may acknowledge a duplicate without its offset. The next producer's barrier then covers it.
+                    let Some(ticket) = self.last_offset.filter(|_| committed).map(Ticket::Record) else {
+                        written = written.or(self.fail(cx, config, ErrorCode::INVALID_TXN_STATE, true));
+                        continue;
+                    };
                     (self.phase, self.failures, self.problem) = (Phase::CatchingUp(ticket), 0, None);
                     written = Some(Written::Committed(ticket));
-                }
-                ProducerOutcome::TransactionEnded { committed: false } => {
-                    written = written.or(self.fail(cx, config, ErrorCode::INVALID_TXN_STATE, true));
                 }
                 ProducerOutcome::TransactionFailed { error, maybe_committed, .. } => {
                     written = written.or(self.fail(cx, config, error, maybe_committed));
