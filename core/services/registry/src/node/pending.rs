@@ -168,7 +168,8 @@ impl Pending {
         }
         let ticket = forwarding::offset(head).map_or_else(|| instance.log.catch_up(cx), Ticket::Record);
         self.stage = Stage::Answered(ticket, response);
-        None
+        // The record may have arrived before the response.
+        self.advance(cx, instance)
     }
 
     pub(super) fn on_forwarding_failed(&mut self, now: Timestamp, reason: &CloseReason) -> Option<Response> {
