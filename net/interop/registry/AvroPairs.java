@@ -2,12 +2,19 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaCompatibility;
@@ -34,7 +41,7 @@ public final class AvroPairs {
             try {
                 compare(mapper.readTree(line));
             } catch (IOException | RuntimeException error) {
-                same("exceptions", null, error, line);
+                same("exceptions", null, error + " at " + Arrays.toString(error.getStackTrace()), line);
             }
         }
         COUNTS.forEach((what, count) -> System.out.println(count + " " + what));
@@ -48,10 +55,18 @@ public final class AvroPairs {
         if (reader == null || writer == null || !ours.has("compatible")) {
             return;
         }
+        if (Stream.of(reader, writer).anyMatch(schema -> missesItself(schema, new ArrayDeque<>(), new HashSet<>()))) {
+            COUNTS.merge("pairs left out because Java resolves a record's own name to a type without a namespace", 1, Integer::sum);
+            return;
+        }
         boolean compatible = isCompatible(reader, writer);
         same(compatible ? "compatible pairs" : "incompatible pairs", ours.get("compatible").asBoolean(), compatible, ours);
         if (ours.hasNonNull("record")) {
-            compareRecord(writer, ours);
+            try {
+                compareRecord(writer, ours);
+            } catch (StackOverflowError error) {
+                COUNTS.merge("records of recursive schemas for which Java cannot build a grammar", 1, Integer::sum);
+            }
         }
     }
 
@@ -63,9 +78,34 @@ public final class AvroPairs {
             same("printed schemas", printed, schema.toString(), text);
             return schema;
         } catch (RuntimeException rejection) {
+            if (printed != null && String.valueOf(rejection.getMessage()).matches("(?s)Invalid default.*UnresolvedSchema_.*")) {
+                COUNTS.merge("schemas in which Java checks a default against a placeholder for a type that is defined later", 1, Integer::sum);
+                return null;
+            }
             same("rejected schemas", printed, null, rejection + " for " + text);
             return null;
         }
+    }
+
+    /** Inside the record a.B, the specification takes the name B for a.B. Java prefers an earlier type B without a namespace. */
+    private static boolean missesItself(Schema schema, Deque<Schema> open, Set<String> defined) {
+        return switch (schema.getType()) {
+            case ARRAY -> missesItself(schema.getElementType(), open, defined);
+            case MAP -> missesItself(schema.getValueType(), open, defined);
+            case UNION -> schema.getTypes().stream().anyMatch(branch -> missesItself(branch, open, defined));
+            case RECORD, ENUM, FIXED -> {
+                if (!defined.add(schema.getFullName())) {
+                    String meant = open.isEmpty() ? "" : open.peek().getNamespace() + "." + schema.getFullName();
+                    yield open.stream().anyMatch(record -> record.getFullName().equals(meant));
+                }
+                open.push(schema);
+                boolean found = schema.getType() == Schema.Type.RECORD
+                    && schema.getFields().stream().anyMatch(field -> missesItself(field.schema(), open, defined));
+                open.pop();
+                yield found;
+            }
+            default -> false;
+        };
     }
 
     /** Java has no verdict for a field that matches two fields of the writer, so a registry cannot accept it. */
@@ -86,14 +126,32 @@ public final class AvroPairs {
         byte[] bytes = HexFormat.of().parseHex(ours.at("/record/hex").asText());
         GenericDatumReader<Object> reader = new GenericDatumReader<>(schema);
         Object fromBinary = reader.read(null, DecoderFactory.get().binaryDecoder(bytes, null));
-        Object fromJson = reader.read(null, DecoderFactory.get().jsonDecoder(schema, ours.at("/record/json").asText()));
-        byte[] written = encode(schema, fromJson);
+        byte[] written = encode(schema, fromBinary);
         String theirs = HexFormat.of().formatHex(written);
-        same("records read from both encodings", HexFormat.of().formatHex(encode(schema, fromBinary)), theirs, ours);
+        if (readsItsOwnJson(schema, fromBinary)) {
+            Object fromJson = reader.read(null, DecoderFactory.get().jsonDecoder(schema, ours.at("/record/json").asText()));
+            same("records read from both encodings", HexFormat.of().formatHex(encode(schema, fromJson)), theirs, ours);
+        } else {
+            COUNTS.merge("records for which Java cannot read its own JSON", 1, Integer::sum);
+        }
         if (schema.toString().contains("\"map\"")) {
             same("records with maps, of equal size", bytes.length, written.length, ours);
         } else {
             same("records with equal bytes", ours.at("/record/hex").asText(), theirs, ours);
+        }
+    }
+
+    /** Java's JSON grammar fails for some recursive schemas, and for some unions. */
+    private static boolean readsItsOwnJson(Schema schema, Object value) {
+        try {
+            ByteArrayOutputStream out = new ByteArrayOutputStream();
+            Encoder encoder = EncoderFactory.get().jsonEncoder(schema, out);
+            new GenericDatumWriter<>(schema).write(value, encoder);
+            encoder.flush();
+            new GenericDatumReader<>(schema).read(null, DecoderFactory.get().jsonDecoder(schema, out.toString(StandardCharsets.UTF_8)));
+            return true;
+        } catch (IOException | RuntimeException | StackOverflowError error) {
+            return false;
         }
     }
 
