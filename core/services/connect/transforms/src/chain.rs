@@ -7,6 +7,9 @@ use crate::plugin::{Class, Part};
 use crate::predicate::{self, Predicate};
 use crate::transform::{self, Outcome, Transform};
 
+/// The transforms, and the predicates, of one connector.
+const ALIASES: usize = 200;
+
 /// Transforms with their predicates, in the order of the key `transforms`.
 #[derive(Clone, Debug, Default)]
 pub struct Chain {
@@ -28,6 +31,7 @@ impl Chain {
     /// # Errors
     /// The first problem of these keys.
     pub fn new(connector: &Config) -> Result<Self, Error> {
+        check_counts(connector)?;
         let step = |alias| Step::new(connector, alias).map_err(|mut errors| errors.swap_remove(0));
         Ok(Self { steps: aliases(connector, "transforms").into_iter().map(step).collect::<Result<_, _>>()? })
     }
@@ -77,15 +81,18 @@ impl Step {
     }
 }
 
-/// The items of the list `transforms` or `predicates`, each once.
+/// The items of the list `transforms` or `predicates`, each once. It ends one item after the limit.
 pub(crate) fn aliases<'a>(config: &'a Config, key: &str) -> Vec<&'a str> {
     let mut seen = std::collections::BTreeSet::new();
     let items = config.get(key).into_iter().flat_map(|list| list.split(',')).map(str::trim);
-    items.filter(|alias| !alias.is_empty() && seen.insert(*alias)).collect()
+    items.filter(|alias| !alias.is_empty() && seen.insert(*alias)).take(ALIASES + 1).collect()
 }
 
 /// The problems of all transforms and predicates.
 pub(crate) fn check(config: &Config) -> Vec<ConfigError> {
+    if let Err(error) = check_counts(config) {
+        return vec![error];
+    }
     let transforms =
         aliases(config, "transforms").into_iter().filter_map(|alias| Step::new(config, alias).err());
     let predicates =
@@ -96,6 +103,16 @@ pub(crate) fn check(config: &Config) -> Vec<ConfigError> {
 pub(crate) fn negate_key(prefix: &str) -> ConfigKey {
     let documentation = "Whether the transform applies to the records that do not satisfy the predicate.";
     ConfigKey::new(format!("{prefix}negate"), ConfigType::Boolean, documentation).default("false")
+}
+
+fn check_counts(config: &Config) -> Result<(), ConfigError> {
+    match ["transforms", "predicates"].into_iter().find(|key| aliases(config, key).len() > ALIASES) {
+        Some(key) => Err(ConfigError::new(
+            key,
+            format!("Invalid configuration {key}: it has more than {ALIASES} items"),
+        )),
+        None => Ok(()),
+    }
 }
 
 fn condition(config: &Config, prefix: &str) -> Result<Option<(Predicate, bool)>, Vec<ConfigError>> {

@@ -173,6 +173,14 @@ fn validation_reports_every_key_by_its_full_name() {
 }
 
 #[test]
+fn too_many_transforms_are_rejected_as_a_whole() {
+    let aliases: Vec<String> = (0..10_000).map(|at| format!("t{at}")).collect();
+    let connector = config(&format!("transforms={}", aliases.join(",")));
+    assert_eq!(crate::check(&connector).len(), 1);
+    assert!(Chain::new(&connector).unwrap_err().message.contains("more than 200"));
+}
+
+#[test]
 fn every_default_is_valid() {
     for plugin in Plugin::all() {
         assert_eq!(Plugin::find(plugin.name()).map(|found| found.name()), Some(plugin.name()));

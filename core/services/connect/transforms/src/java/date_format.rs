@@ -94,7 +94,10 @@ impl DateFormat {
                 Item::Literal(literal) => out.push(literal),
                 Item::Field(letter, count) => match instant.text(letter, count) {
                     Some(text) => out.push_str(text),
-                    None => drop(write!(out, "{:0count$}", instant.number(letter, count))),
+                    None => {
+                        let number = instant.number(letter, count);
+                        let _ = write!(out, "{}{:0count$}", if number < 0 { "-" } else { "" }, number.abs());
+                    }
                 },
             }
         }
@@ -142,12 +145,10 @@ impl Instant {
         let (hour, weekday) = (time / 3_600_000, calendar::weekday(days));
         // A week belongs to the year of its last day.
         let saturday = days + 6 - weekday;
-        let year = |year: i64| {
-            let in_era = if year > 0 { year } else { 1 - year };
-            if count == 2 { in_era % 100 } else { in_era }
-        };
+        let year = |year: i64| if count == 2 { year % 100 } else { year };
         match letter {
-            'y' => year(date.year),
+            'y' => year(if date.year > 0 { date.year } else { 1 - date.year }),
+            // It has no era, so it can be negative.
             'Y' => year(Civil::from_days(saturday).year),
             'M' | 'L' => date.month,
             'w' => (calendar::day_of_year(saturday) + 6) / 7,
@@ -186,6 +187,7 @@ mod tests {
         );
         assert_eq!(pattern("YYYY-'W'ww D k SSSSSS''X").format(new_years_eve), "2025-W01 366 24 000007'Z");
         assert_eq!(pattern("yyyy-MM-dd").format(-62_135_596_800_000), "0001-01-03");
+        assert_eq!(pattern("G yyyy YYYY").format(i64::MIN), "BC 292269055 -292269054");
         assert_eq!(pattern("yyyy-MM-dd").format(i64::MAX), "292278994-08-17");
     }
 
