@@ -121,7 +121,10 @@ def written(writer, kind, use_header):
     is_second = kind == "PROTOBUF" and use_header
     case = {"topic": topic, "format": kind, "name": "shop.Reorder" if is_second else "shop.Order", "schema": schema,
             "reference": {"name": name, "subject": f"{topic}-customer", "schema": referenced}}
-    klamm("topic", "create", topic, *tools()[:2])
+    if (writer, kind) == (RUST, "AVRO"):
+        # This client resolves a reference within the namespace only by its short name.
+        case["schema"] = schema.replace('"shop.Customer"', '"Customer"')
+    klamm("topic", "create", topic, "--if-not-exists", *tools()[:2])
     if writer == "klamm":
         write_with_klamm(case)
     else:
