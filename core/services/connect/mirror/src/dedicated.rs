@@ -47,6 +47,8 @@ pub struct DedicatedFlow {
     pub source: String,
     /// The alias of the target cluster, which has the worker's group and topics.
     pub target: String,
+    /// Whether topics are mirrored. Otherwise the flow only writes heartbeats.
+    pub is_enabled: bool,
     /// The properties of the worker, including those of its connection to the target cluster.
     pub worker: Config,
     /// The keys `A->B.worker.*`, without that prefix. They override `worker`, and may configure a listener.
@@ -149,6 +151,7 @@ fn flow(
     Ok(DedicatedFlow {
         source: source.to_owned(),
         target: target.to_owned(),
+        is_enabled: !is_off(config, "enabled"),
         worker,
         overrides: with_prefix(properties, &format!("{source}->{target}.{OWN_WORKER}")),
         connectors: Role::ALL.map(connector).into(),

@@ -285,10 +285,13 @@ impl Machine for MirrorTask {
     fn metrics(&self, into: &mut Metrics) {
         let (source, target) = (("source", &*self.policy.source), ("target", &*self.policy.target));
         for Partition { name, remote, metrics, .. } in &self.partitions {
-            metrics.report(
-                into,
-                &[source, target, ("topic", remote), ("partition", &name.partition.to_string())],
-            );
+            let labels = [source, target, ("topic", remote), ("partition", &name.partition.to_string())];
+            metrics.report(into, &labels);
+            let consumer = self.consumer.machine();
+            if let Some((end, position)) = consumer.high_watermark(name).zip(consumer.position(name)) {
+                let help = "Offsets in the source that have not been read.";
+                into.gauge("klamm_mirror_lag_records", help, &labels, (end - position).max(0) as f64);
+            }
         }
     }
 }
