@@ -1,0 +1,239 @@
+//! Compares the logs of both clusters, and judges every checkpoint by them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use klamm_common::types::{Offset, TopicPartition};
+use klamm_connect_mirror::Checkpoint;
+use klamm_service::{Event, Str};
+use klamm_sim_host::{CheckCode, Checker, LoggedRecord, Observation, Origin, Stage, committed_records};
+use klamm_wire::messages::Request;
+
+use super::groups::{COMMITS, ERRATIC, FOUND, GROUPS};
+use super::{A, B, EVENTS, ORDERS, REPLIES};
+use crate::support::{event, field};
+
+pub(super) const COPY: CheckCode = CheckCode::new(
+    "MIRROR",
+    "a mirrored topic lacks a record, has it changed or out of order, or has it twice under exactly-once",
+);
+pub(super) const OFFSET: CheckCode =
+    CheckCode::new("TRANSLATE", "a consumer that continues at a translated offset would skip a record");
+pub(super) const LOOP: CheckCode =
+    CheckCode::new("LOOP", "a topic was mirrored back to the cluster that it came from");
+
+const CHECKPOINTS: &str = "A.checkpoints.internal";
+
+/// A group, and a partition by its name in the target.
+type Key = (Str, TopicPartition);
+
+/// The committed records of a partition and of its mirror.
+struct Pair {
+    source: Vec<LoggedRecord>,
+    target: Vec<LoggedRecord>,
+}
+
+impl Pair {
+    /// The offset in the source of a record of the target. Values are unique.
+    fn upstream(&self, copy: &LoggedRecord) -> Option<Offset> {
+        let is_original =
+            |it: &&LoggedRecord| (&it.key, &it.value, &it.headers) == (&copy.key, &copy.value, &copy.headers);
+        self.source.iter().find(is_original).map(|original| original.offset)
+    }
+
+    fn has_last(&self) -> bool {
+        self.source.last().is_none_or(|last| self.target.iter().any(|copy| copy.value == last.value))
+    }
+
+    fn difference(&self, is_exactly_once: bool) -> Option<String> {
+        let (mut originals, mut seen) = (self.source.iter(), BTreeSet::new());
+        self.target.iter().find_map(|copy| {
+            let at = copy.offset;
+            let Some(upstream) = self.upstream(copy) else {
+                return Some(format!("the record at offset {at} is no committed record of the source"));
+            };
+            if !seen.insert(upstream) {
+                return is_exactly_once
+                    .then(|| format!("offset {at} repeats the source's offset {upstream}"));
+            }
+            let expected = originals.next().map_or(-1, |original| original.offset);
+            (upstream != expected)
+                .then(|| format!("offset {at} has the source's offset {upstream} before {expected}"))
+        })
+    }
+
+    /// Why a consumer at `upstream` in the source must not continue at `downstream`.
+    fn danger(&self, upstream: Offset, downstream: Offset) -> Option<String> {
+        let end = self.target.last().map_or(0, |last| last.offset + 1);
+        let mut before = self.target.iter().take_while(|copy| copy.offset < downstream);
+        match before.find(|copy| self.upstream(copy) >= Some(upstream)) {
+            Some(skipped) => Some(format!("which is after the unconsumed record at {}", skipped.offset)),
+            None => (downstream > end).then(|| format!("but the mirrored records end at {end}")),
+        }
+    }
+
+    /// Whether a consumer would read a record again, although the mirror has no duplicate.
+    fn rereads(&self, upstream: Offset, downstream: Offset) -> bool {
+        let mut after = self.target.iter().filter(|copy| copy.offset >= downstream);
+        self.source.len() == self.target.len() && after.any(|copy| self.upstream(copy) < Some(upstream))
+    }
+}
+
+pub(super) struct MirrorChecker {
+    is_exactly_once: bool,
+    /// Of the topic of orders.
+    partitions: i32,
+    /// The last offsets that the groups have committed in the source.
+    committed: BTreeMap<Key, Offset>,
+    /// The last offsets that the groups were seen to have in the target.
+    synced: BTreeMap<Key, Offset>,
+    /// Each offset that was seen there, with the highest offset that the group had committed in the source by then.
+    history: BTreeSet<(Key, Offset, Offset)>,
+    highest: BTreeMap<Key, Offset>,
+}
+
+impl MirrorChecker {
+    pub(super) fn new(is_exactly_once: bool, partitions: i32) -> Self {
+        let (committed, synced, highest) = Default::default();
+        Self { is_exactly_once, partitions, committed, synced, history: BTreeSet::new(), highest }
+    }
+
+    /// By the name of the mirror. The error is a partition that has no complete replica.
+    fn pairs(&self, stage: &Stage) -> Result<BTreeMap<TopicPartition, Pair>, String> {
+        let mut pairs = BTreeMap::new();
+        for (from, to, topic, partitions) in
+            [(A, B, ORDERS, self.partitions), (A, B, EVENTS, 1), (B, A, REPLIES, 1)]
+        {
+            let remote: Str = format!("{from}.{topic}").into();
+            let (source, target) =
+                (logs(stage, from, topic, partitions)?, logs(stage, to, &remote, partitions)?);
+            for (partition, (source, target)) in (0..).zip(source.into_iter().zip(target)) {
+                pairs.insert(TopicPartition { topic: remote.clone(), partition }, Pair { source, target });
+            }
+        }
+        Ok(pairs)
+    }
+
+    fn check_safety(
+        &self,
+        stage: &mut Stage,
+        pairs: &BTreeMap<TopicPartition, Pair>,
+        checkpoints: &[Checkpoint],
+    ) {
+        for (partition, pair) in pairs {
+            if let Some(sentence) = pair.difference(self.is_exactly_once) {
+                return stage.violate(COPY, partition, sentence);
+            }
+        }
+        let emitted = checkpoints.iter().map(|it| (&it.group, &it.partition, it.upstream, it.downstream));
+        let synced = self
+            .history
+            .iter()
+            .map(|((group, partition), downstream, upstream)| (group, partition, *upstream, *downstream));
+        for (group, partition, upstream, downstream) in emitted.chain(synced) {
+            if let Some(danger) = pairs[partition].danger(upstream, downstream) {
+                let sentence = format!(
+                    "offset {upstream} of the group {group} was translated to {downstream}, {danger}"
+                );
+                return stage.violate(OFFSET, partition, sentence);
+            }
+        }
+    }
+
+    /// What a group still lacks for an exact failover in a partition.
+    fn lack(&self, key: &Key, pair: &Pair, checkpoint: Option<&Checkpoint>) -> Option<String> {
+        let Some(&upstream) = self.committed.get(key) else {
+            return Some("has committed no offset".to_owned());
+        };
+        let Some(&Checkpoint { downstream, .. }) = checkpoint.filter(|it| it.upstream == upstream) else {
+            return Some(format!("has no checkpoint for its offset {upstream}"));
+        };
+        if pair.rereads(upstream, downstream) {
+            return Some(format!(
+                "would read records again, because {upstream} is translated to {downstream}"
+            ));
+        }
+        // An offset moves back in the target only until the task restarts.
+        let is_synced = |synced: &Offset| *synced >= downstream || *key.0 == *ERRATIC;
+        (!self.synced.get(key).is_some_and(is_synced))
+            .then(|| format!("lacks the offset {downstream} in the target"))
+    }
+}
+
+/// The records of each partition.
+fn logs(
+    stage: &Stage,
+    cluster: &str,
+    topic: &str,
+    partitions: i32,
+) -> Result<Vec<Vec<LoggedRecord>>, String> {
+    let exists = |partition| {
+        stage
+            .committed_batches(usize::from(cluster == B), &TopicPartition { topic: topic.into(), partition })
+            .is_some()
+    };
+    let records = committed_records(stage, cluster, topic).filter(|_| (0..partitions).all(exists));
+    let records =
+        records.ok_or_else(|| format!("the cluster {cluster} lacks a complete replica of {topic}"))?;
+    Ok((0..partitions)
+        .map(|partition| records.iter().filter(|it| it.partition == partition).cloned().collect())
+        .collect())
+}
+
+fn key(event: &Event, prefix: &str) -> Key {
+    let text = |name| event.text(name).expect("the event has this field");
+    let topic = format!("{prefix}{}", text("topic")).into();
+    (text("group").into(), TopicPartition { topic, partition: field(event, "partition") as i32 })
+}
+
+impl Checker for MirrorChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        match observation {
+            Observation::Request(Request::CreateTopics(request)) => {
+                let mut names = request.topics.iter().map(|topic| &topic.name);
+                if let Some(name) = names.find(|name| name.starts_with("A.B.") || name.starts_with("B.A.")) {
+                    stage.violate(LOOP, origin, format!("creates the topic {name}"));
+                }
+            }
+            // Workers report the failures that faults cause as errors.
+            _ if origin.process.starts_with("to-") => {}
+            _ => match event(stage, origin, observation) {
+                Some(event) if event.name == COMMITS => {
+                    let (key, offset) = (key(event, "A."), field(event, "offset"));
+                    self.highest.entry(key.clone()).and_modify(|it| *it = offset.max(*it)).or_insert(offset);
+                    self.committed.insert(key, offset);
+                }
+                Some(event) if event.name == FOUND => {
+                    let (key, offset) = (key(event, ""), field(event, "offset"));
+                    self.history.insert((key.clone(), offset, self.highest[&key]));
+                    self.synced.insert(key, offset);
+                }
+                _ => {}
+            },
+        }
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        let (pairs, mut checkpoints) =
+            match self.pairs(stage).and_then(|it| Ok((it, logs(stage, B, CHECKPOINTS, 1)?))) {
+                Ok(found) => found,
+                Err(missing) => return Some(missing),
+            };
+        if let Some((partition, _)) = pairs.iter().find(|(_, pair)| !pair.has_last()) {
+            return Some(format!("{partition} lacks the last record of its source"));
+        }
+        let decode = |record: LoggedRecord| {
+            record.key.zip(record.value).and_then(|(key, value)| Checkpoint::decode(key, value))
+        };
+        let checkpoints: Vec<_> =
+            checkpoints.remove(0).into_iter().map(|it| decode(it).expect("a checkpoint")).collect();
+        self.check_safety(stage, &pairs, &checkpoints);
+        let mirrored = pairs.iter().filter(|(partition, _)| partition.topic.starts_with(A));
+        mirrored.flat_map(|mirrored| GROUPS.map(|group| (group, mirrored))).find_map(
+            |(group, (partition, pair))| {
+                let last = checkpoints.iter().rfind(|it| *it.group == *group && it.partition == *partition);
+                let lack = self.lack(&(group.into(), partition.clone()), pair, last)?;
+                Some(format!("in {partition}, the group {group} {lack}"))
+            },
+        )
+    }
+}
