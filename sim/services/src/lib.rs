@@ -10,6 +10,8 @@ mod connect;
 mod copier;
 mod groups;
 mod members;
+#[cfg(feature = "connect")]
+mod mirror;
 mod ownership;
 mod reader;
 #[cfg(feature = "registry")]
@@ -38,5 +40,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(rest::Rest),
         #[cfg(feature = "connect")]
         Arc::new(connect::Connect),
+        #[cfg(feature = "connect")]
+        Arc::new(mirror::Mirror),
     ]
 }
