@@ -25,7 +25,7 @@ use source::TOPIC;
 use workers::config;
 
 /// The first ones are those of [`RUNNER_FLAWS`], and the others those of [`WORKER_FLAWS`].
-const BUGS: [Bug; 9] = [
+const BUGS: [Bug; 8] = [
     Bug::new(
         "commits-unacknowledged",
         "a source commits the offset of a record that Kafka has not acknowledged",
@@ -38,7 +38,6 @@ const BUGS: [Bug; 9] = [
         "offsets-in-next-transaction",
         "a task writes offsets in the transaction after that of their records",
     ),
-    Bug::new("skips-fencing", "the producers of the previous generation of tasks are not fenced"),
     Bug::new("commits-consumed", "a sink commits the offsets of records that are not durable"),
     Bug::new(
         "dead-letter-not-awaited",
@@ -48,11 +47,10 @@ const BUGS: [Bug; 9] = [
     Bug::new(WORKER_FLAWS[1].slug(), "a worker that has lost its membership keeps running its tasks"),
     Bug::new(WORKER_FLAWS[2].slug(), "a connector that hangs while it starts blocks its worker (KAFKA-9374)"),
 ];
-const RUNNER_FLAWS: [Flaw; 6] = [
+const RUNNER_FLAWS: [Flaw; 5] = [
     Flaw::CommitsUnacknowledged,
     Flaw::ReadsAbortedOffsets,
     Flaw::OffsetsInNextTransaction,
-    Flaw::SkipsFencing,
     Flaw::CommitsConsumed,
     Flaw::DeadLetterNotAwaited,
 ];
@@ -90,8 +88,17 @@ impl Workload for Connect {
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         let duration_ms = stage.faults_end().as_ms() as u32;
+        let runner_flaw =
+            RUNNER_FLAWS.into_iter().zip(BUGS).find(|(_, bug)| stage.has_bug(bug.name)).map(|it| it.0);
+        let worker_flaw = WORKER_FLAWS.into_iter().find(|flaw| stage.has_bug(flaw.slug()));
         let draw = stage.draw();
-        let is_exactly_once = draw.random.chance(600_000);
+        // Some bugs exist in only one of the modes.
+        let is_exactly_once = match (runner_flaw, worker_flaw, draw.random.chance(600_000)) {
+            (Some(Flaw::CommitsUnacknowledged), ..) => false,
+            (Some(Flaw::ReadsAbortedOffsets | Flaw::OffsetsInNextTransaction), ..) => true,
+            (_, Some(WorkerFlaw::TasksStartUnfenced), _) => true,
+            (.., drawn) => drawn,
+        };
         let (streams, records) = (draw.partitions(2, 4), draw.records(30, 80));
         let source = history(draw, source_config(streams, records, duration_ms), duration_ms, vary_source);
         let sink = sink_config(draw);
@@ -113,9 +120,7 @@ impl Workload for Connect {
 
         let properties = workers::properties(draw, is_exactly_once);
         let mut worker = WorkerConfig::distributed(&properties, [7; 32]).expect("the properties are valid");
-        worker.runner.flaw =
-            RUNNER_FLAWS.into_iter().zip(BUGS).find(|(_, bug)| stage.has_bug(bug.name)).map(|it| it.0);
-        worker.flaw = WORKER_FLAWS.into_iter().find(|flaw| stage.has_bug(flaw.slug()));
+        (worker.runner.flaw, worker.flaw) = (runner_flaw, worker_flaw);
         let table = External::default();
         let mut processes = workers::workers(stage, &worker, &classes::catalog(), &table);
         processes.push(operator::operator(source.into_iter().chain(sink).chain(hung).collect()));
@@ -155,7 +160,7 @@ fn sink_config(draw: &mut Draw) -> Config {
 
 fn vary_source(draw: &mut Draw, source: &mut Config) {
     source.extend(config([("transaction.boundary", draw.random.pick(&["poll", "interval", "connector"]))]));
-    source.extend(config([("producer.override.linger.ms", draw.random.pick(&[0, 5, 100]))]));
+    source.extend(config([("producer.override.linger.ms", draw.random.pick(&[0, 5, 100, 700]))]));
     // A connector can move to an offsets topic of its own. It cannot move back, because the worker's has only copies.
     if draw.random.chance(150_000) {
         source.extend(config([("offsets.storage.topic", "source-offsets")]));
@@ -163,7 +168,7 @@ fn vary_source(draw: &mut Draw, source: &mut Config) {
 }
 
 fn vary_sink(draw: &mut Draw, sink: &mut Config) {
-    let lingers = [("linger.ms", [0, 30, 400]), ("producer.override.linger.ms", [0, 5, 300])];
+    let lingers = [("linger.ms", [0, 30, 400]), ("producer.override.linger.ms", [0, 300, 1_500])];
     sink.extend(config(lingers.map(|(key, choices)| (key, *draw.random.pick(&choices)))));
     sink.extend(config([("consumer.override.max.poll.records", draw.random.pick(&[1, 4, 500]))]));
 }
@@ -176,7 +181,7 @@ fn history(
     vary: fn(&mut Draw, &mut Config),
 ) -> Vec<Wish> {
     let mut times: Vec<u32> =
-        (0..draw.between(0, 4)).map(|_| draw.between(1, duration_ms)).chain([0]).collect();
+        (0..draw.between(0, 6)).map(|_| draw.between(1, duration_ms)).chain([0]).collect();
     times.sort_unstable();
     let mut wishes: Vec<Wish> = Vec::new();
     for (revision, at_ms) in (0..).zip(&times) {

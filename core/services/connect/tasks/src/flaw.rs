@@ -12,8 +12,7 @@ pub enum Flaw {
     ReadsAbortedOffsets,
     /// An exactly-once task writes its offsets in the transaction after that of their records.
     OffsetsInNextTransaction,
-    /// The producers of the previous generation of tasks are not fenced.
-    SkipsFencing,
+
     /// A sink commits the offsets that it has consumed, instead of those that are durable.
     CommitsConsumed,
     /// A sink commits the offset of a dead letter that Kafka has not acknowledged.

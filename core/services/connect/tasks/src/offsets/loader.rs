@@ -8,6 +8,7 @@ use klamm_connect_api::{Cx, Error, Input, Payload};
 use klamm_service::{CallId, Client, Timestamp, earliest};
 use klamm_wire::ErrorCode;
 
+use super::barrier::Barrier;
 use super::{Store, Stored, Stores, TopicStore, key_prefix};
 use crate::clients::check_authentication;
 use crate::flaw::Flaw;
@@ -23,6 +24,9 @@ pub(crate) struct Loader {
     stores: Vec<Store>,
     reading: Option<Reading>,
     creator: Option<TopicCreator>,
+    /// Whether a stale end of a topic has to be ruled out.
+    is_exact: bool,
+    barrier: Option<Barrier>,
     stored: Stored,
     flaw: Option<Flaw>,
 }
@@ -41,18 +45,29 @@ impl Loader {
             stores: [&stores.primary].into_iter().chain(&stores.secondary).cloned().collect(),
             reading: None,
             creator: None,
+            is_exact: false,
+            barrier: None,
             stored: Stored::default(),
             flaw,
         }
     }
 
+    /// Makes it write to each topic, so that the result has every commit before this call.
+    pub(crate) fn exact(self, is_exact: bool) -> Self {
+        Self { is_exact, ..self }
+    }
+
     /// Gives the result once, when all stores are read. Its clients are closed by then.
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Result<Option<Stored>, Error> {
         TopicCreator::drive(&mut self.creator, cx, input)?;
+        if let Some(barrier) = &mut self.barrier {
+            barrier.drive(cx, input)?;
+        }
         if self.read(cx, input)?
             && let Some(Reading::Topic(reader, _)) = self.reading.take()
         {
             reader.close(cx);
+            self.barrier.take().into_iter().for_each(|barrier| barrier.close(cx));
         }
         if self.reading.is_some() || self.creator.is_some() {
             return Ok(None);
@@ -69,7 +84,8 @@ impl Loader {
             Some(Reading::File(_)) => None,
             None => self.creator.is_none().then_some(AT_ONCE),
         };
-        earliest([reader, TopicCreator::next_deadline(&self.creator)])
+        let barrier = self.barrier.as_ref().and_then(Barrier::next_deadline);
+        earliest([reader, barrier, TopicCreator::next_deadline(&self.creator)])
     }
 
     fn open(&mut self, cx: &mut Cx<'_>, store: Store) -> Result<(), Error> {
@@ -121,6 +137,9 @@ impl Loader {
                         self.stored.apply(&key, record.value.as_deref(), (rank, record.timestamp_ms));
                     }
                 }
+                ReaderOutcome::Loaded if self.is_exact => {
+                    self.barrier = Some(Barrier::new(cx, store, &self.client_id, &self.prefix)?);
+                }
                 ReaderOutcome::Loaded => return Ok(true),
                 ReaderOutcome::Reset => return Err(failure("it was deleted and created again".into())),
                 ReaderOutcome::Unavailable(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
@@ -136,7 +155,7 @@ impl Loader {
                 _ => {}
             }
         }
-        Ok(false)
+        Ok(self.barrier.as_ref().is_some_and(|barrier| barrier.is_passed_by(reader.machine())))
     }
 }
 

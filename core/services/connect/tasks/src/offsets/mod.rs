@@ -1,5 +1,6 @@
 //! Source offsets: where they are stored, and their format.
 
+mod barrier;
 mod loader;
 mod writer;
 

@@ -11,7 +11,7 @@ use klamm_service::{Client, Timestamp, earliest};
 use klamm_wire::Str;
 
 use crate::clients::{Endpoint, check_authentication};
-use crate::flaw::Flaw;
+
 use crate::settings::RunnerSettings;
 
 const CONCURRENT_MAX: usize = 16;
@@ -28,8 +28,7 @@ pub(super) struct Fencing {
 
 impl Fencing {
     pub(super) fn new(settings: Arc<RunnerSettings>, connector: Str, endpoint: Endpoint, tasks: u32) -> Self {
-        let tasks = if Flaw::SkipsFencing.is_on(settings.flaw) { 0..0 } else { 0..tasks };
-        Self { settings, connector, endpoint, tasks, producers: Vec::new() }
+        Self { settings, connector, endpoint, tasks: 0..tasks, producers: Vec::new() }
     }
 
     /// Returns whether all are fenced.

@@ -15,7 +15,7 @@ use super::describe;
 use super::positions::Positions;
 use crate::clients::Endpoints;
 use crate::errors::{ErrorPolicy, Problem};
-use crate::flaw::Flaw;
+
 use crate::job::{AT_ONCE, Guest, Launch, Outbox, RECORDS_PER_TURN, TopicUse};
 
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub(super) struct Delivery {
     /// The first of them waits for a converter or a retry.
     is_waiting: bool,
     used: TopicUse,
-    flaw: Option<Flaw>,
+
     read_count: u64,
     sent_count: u64,
 }
@@ -47,7 +47,7 @@ impl Delivery {
         };
         Ok(Self {
             task: Guest::new(task),
-            positions: Positions::new(dead_letters.is_some()),
+            positions: Positions::new(dead_letters.is_some(), settings.flaw),
             task_class: class.task_class().into(),
             converters,
             chain,
@@ -56,7 +56,7 @@ impl Delivery {
             inbox: VecDeque::new(),
             is_waiting: false,
             used: TopicUse::default(),
-            flaw: settings.flaw,
+
             read_count: 0,
             sent_count: 0,
         })
@@ -139,11 +139,6 @@ impl Delivery {
         let converted = self.convert(cx, &mut records);
         if !records.is_empty() {
             self.sent_count += records.len() as u64;
-            if Flaw::CommitsConsumed.is_on(self.flaw) {
-                let name =
-                    |it: &SinkRecord| TopicPartition { topic: it.topic.clone(), partition: it.partition };
-                records.iter().for_each(|record| self.positions.on_durable(&name(record), record.offset));
-            }
             self.task.call(cx, |task, cx| task.put(cx, records))?;
             self.take_progress(cx)?;
         }

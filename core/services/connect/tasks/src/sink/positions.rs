@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use klamm_client::consumer::ConsumerRecord;
 use klamm_common::types::TopicPartition;
 
+use crate::flaw::Flaw;
+
 /// All offsets are those of a next record.
 #[derive(Clone, Debug, Default)]
 struct Position {
@@ -38,11 +40,12 @@ pub(super) struct Positions {
     /// The offsets that the current flush waits for.
     awaited: BTreeMap<TopicPartition, i64>,
     keeps_originals: bool,
+    flaw: Option<Flaw>,
 }
 
 impl Positions {
-    pub(super) fn new(keeps_originals: bool) -> Self {
-        Self { keeps_originals, ..Self::default() }
+    pub(super) fn new(keeps_originals: bool, flaw: Option<Flaw>) -> Self {
+        Self { keeps_originals, flaw, ..Self::default() }
     }
 
     pub(super) fn assigned(&self) -> impl ExactSizeIterator<Item = &TopicPartition> {
@@ -126,7 +129,7 @@ impl Positions {
     }
 
     pub(super) fn is_flushed(&self) -> bool {
-        self.awaited.is_empty()
+        self.awaited.is_empty() || Flaw::CommitsConsumed.is_on(self.flaw)
     }
 
     /// The offsets that have advanced since the last commit.
@@ -134,8 +137,13 @@ impl Positions {
         let mut offsets = BTreeMap::new();
         self.changed.retain(|name| {
             let position = self.assigned.get_mut(name).expect("a changed partition is assigned");
-            if position.committable() > position.committed {
-                position.committed = position.committable();
+            let offset = if Flaw::CommitsConsumed.is_on(self.flaw) {
+                position.processed
+            } else {
+                position.committable()
+            };
+            if offset > position.committed {
+                position.committed = offset;
                 offsets.insert(name.clone(), position.committed);
             }
             position.is_changed = position.committed < position.processed;
@@ -189,7 +197,7 @@ mod tests {
 
     #[test]
     fn commits_stop_at_the_first_record_that_is_not_durable_or_not_dead_lettered() {
-        let mut positions = Positions::new(true);
+        let mut positions = Positions::new(true, None);
         positions.assign(&[name()]);
         process(&mut positions, 10, false);
         process(&mut positions, 11, true);

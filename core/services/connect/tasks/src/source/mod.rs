@@ -64,7 +64,8 @@ impl SourceJob {
         if matches!(self.phase, Phase::Confirmed) {
             let Launch { settings, connector, id, .. } = &self.launch;
             let stores = Stores::new(cx, settings, connector, &self.endpoints);
-            self.phase = Phase::Loading(Box::new(Loader::new(&id.connector, &stores, settings.flaw)), stores);
+            let loader = Loader::new(&id.connector, &stores, settings.flaw).exact(settings.is_exactly_once());
+            self.phase = Phase::Loading(Box::new(loader), stores);
         }
         let Phase::Loading(loader, stores) = &mut self.phase else { return Ok(()) };
         let Some(stored) = loader.drive(cx, &mut input)? else { return Ok(()) };
