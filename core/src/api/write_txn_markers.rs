@@ -98,7 +98,7 @@ fn write(
     node.submit(now, fx, index, None, group::Command::EndTransaction(end))
         .map_err(|_| ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
     let partition = node.partitions.get_mut(&id).expect("it was just there");
-    partition.settle_verification(end.producer_id);
+    partition.on_marker(&end);
     Ok((id, partition.log.log_end_offset()))
 }
 

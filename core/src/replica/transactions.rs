@@ -250,7 +250,7 @@ impl Partition {
         if self.has_marker(end) && cx.config.has_flaw(Flaw::RepeatedMarkerRefused) {
             return Err(ErrorCode::INVALID_PRODUCER_EPOCH);
         }
-        self.settle_verification(end.producer_id);
+        self.on_marker(end);
         let batch = end.to_batch(cx.now.wall_ms);
         let facts = facts_of(&batch);
         Ok(self.append_own(cx, batch, &facts) + 1)
@@ -263,6 +263,20 @@ impl Partition {
         end.epoch_per_transaction
             && known.is_some_and(|known| known.epoch() == end.producer_epoch)
             && !producers.is_in_transaction(end.producer_id, end.producer_epoch)
+    }
+
+    /// Ends the verification of the transaction that a marker ends. With transaction version 2, the marker has the epoch of the
+    /// next transaction, whose first batch may be waiting for the coordinator already.
+    ///
+    /// Kafka: `UnifiedLog.updateProducers`.
+    pub(crate) fn on_marker(&mut self, end: &EndOfTransaction) {
+        let is_of_next =
+            |question: &Question| question.epoch_per_transaction && question.epoch == end.producer_epoch;
+        if !(end.epoch_per_transaction
+            && self.verifications.by_producer.get(&end.producer_id).is_some_and(is_of_next))
+        {
+            self.settle_verification(end.producer_id);
+        }
     }
 
     /// The producer's transaction begins here or ends: whatever is asked about it is used up, or asked in vain.
@@ -371,6 +385,20 @@ mod tests {
         let again = it.begin(&late, false);
         assert!(again.is_some() && again != guard);
         assert!(it.append(&late, again).is_ok());
+    }
+
+    /// Source: seed 64 of the workload `connect`.
+    #[test]
+    fn a_marker_keeps_the_verification_of_the_next_transaction() {
+        for (marker_epoch, expected) in [(1, Ok(())), (2, Err(ErrorCode::INVALID_PRODUCER_EPOCH))] {
+            let mut it = Sample::new(true);
+            let guard = it.begin(&records(0, 0), true);
+            assert!(it.append(&records(0, 0), guard).is_ok());
+            let next = it.begin(&records(1, 0), true);
+            let marker = EndOfTransaction { epoch_per_transaction: true, ..end(marker_epoch) };
+            assert!(it.partition.append_marker(&mut it.stage.cx(), &marker).is_ok());
+            assert_eq!(it.check(about(1, 0), next), expected);
+        }
     }
 
     /// Goal: the first batch of a transaction is not overtaken by a later one. Source: KIP-890.
