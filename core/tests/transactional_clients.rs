@@ -132,9 +132,13 @@ fn committed_if(broker: &mut Broker, topic: &str, partition: i32, rewrite: fn(&m
 /// asking for the id is wrong, not fatal.
 #[test]
 fn a_transaction_waits_for_the_transactional_id() {
-    for commits in [true, false] {
+    for (commits, is_id_late) in [(true, false), (false, false), (true, true), (false, true)] {
         let mut broker = broker(&["out"]);
         let mut producer = Link::new(Producer::new(config("id", 2), Rng::new(2)));
+        if is_id_late {
+            // The topic's metadata then arrives first, and the records wait in batches.
+            (0..3).for_each(|_| producer.strike(ApiKey::InitProducerId, Fault::LoseResponse));
+        }
         producer.command(&mut broker, ProducerCommand::BeginTransaction);
         let outcome = wait(&mut broker, &mut producer);
         assert!(matches!(outcome, ProducerOutcome::TransactionFailed { is_fatal: false, .. }), "{outcome:?}");

@@ -177,7 +177,8 @@ impl PartitionQueue {
 
     /// The next batch is the first one of an epoch that a coordinator has given.
     pub(super) fn begin_epoch(&mut self) {
-        assert!(self.batches.is_empty(), "an epoch ends with everything that was sent in it");
+        // Records that arrive before the first epoch wait in batches.
+        assert!(self.batches.iter().all(Batch::is_open), "an epoch ends with everything that was sent in it");
         self.resetting = false;
     }
 
