@@ -4,6 +4,9 @@
 //! [`ReaderOutcome::Loaded`]. To see all writes that are acknowledged by now, it sends [`ReaderCommand::CatchUp`].
 //!
 //! The end is the high watermark. With `read_committed` the reader therefore waits until open transactions are decided.
+//!
+//! A deposed broker can still report an old high watermark, so catching up is not a barrier. A service that decides on its state
+//! first writes a record, and waits until it has read that offset.
 //! Kafka: `KafkaBasedLog`.
 
 use alloc::collections::{BTreeMap, VecDeque};
