@@ -1,7 +1,6 @@
 """A client of the REST proxy, for its suite."""
 
 import base64
-import http.client
 import itertools
 import json
 from typing import Any, Mapping
