@@ -7,6 +7,9 @@ use super::batch::{Batch, BatchId, State};
 use super::identity::{Identity, ProducerIdAndEpoch, sequence_after, sequence_before};
 use klamm_common::time::Timestamp;
 
+/// A broker recognises a retry among this many of a producer's last batches in a partition.
+const DUPLICATE_WINDOW: u64 = 5;
+
 /// Batches without an outcome: those in flight or to be repeated first, then those never sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PartitionQueue {
@@ -15,6 +18,8 @@ pub(super) struct PartitionQueue {
     pub(super) identity: Option<ProducerIdAndEpoch>,
     /// Of the next batch sent for the first time.
     next_sequence: i32,
+    /// The [`Batch::ordinal`] of the next batch.
+    next_ordinal: u64,
     /// The producer id that the broker has acknowledged a batch of.
     acknowledged: Option<i64>,
     /// The broker's idea of our sequence is unknown or wrong: nothing is sent until the batches in flight are
@@ -69,6 +74,10 @@ impl PartitionQueue {
             if self.identity != Some(current) && self.batches.iter().any(|batch| batch.sequence.is_some()) {
                 return None;
             }
+            // After a leader change, `max.in.flight.requests.per.connection` alone would let the oldest batch leave the window.
+            if index > 0 && self.next_ordinal - self.batches[0].ordinal >= DUPLICATE_WINDOW {
+                return None;
+            }
         }
         Some(batch)
     }
@@ -115,6 +124,8 @@ impl PartitionQueue {
                 self.next_sequence = 0;
             }
             self.batches[index].sequence = Some(self.next_sequence);
+            self.batches[index].ordinal = self.next_ordinal;
+            self.next_ordinal += 1;
             self.next_sequence = sequence_after(self.next_sequence, self.batches[index].count());
         }
         self.batches[index].on_sent();
@@ -266,5 +277,25 @@ mod tests {
             assert_eq!(queue.take_next(&identity), BatchId(0));
             assert_eq!(queue.can_send(Timestamp(0), &identity), follows);
         }
+    }
+
+    /// Source: seed 100891 of the workload `groups`.
+    #[test]
+    fn the_oldest_batch_stays_among_those_that_a_broker_remembers() {
+        let config = ProducerConfig::default();
+        let mut identity = Identity::new(&config);
+        identity.on_asked();
+        identity.on_assigned(9, 0);
+        let batches = (0..7).map(|number| Batch::new(BatchId(number), Timestamp(0), &config));
+        let mut queue = PartitionQueue { batches: batches.collect(), ..PartitionQueue::default() };
+        queue.take_next(&identity);
+        queue.on_acknowledged();
+        for _ in 1..DUPLICATE_WINDOW {
+            queue.take_next(&identity);
+            queue.batches.remove(1);
+        }
+        assert!(!queue.can_send(Timestamp(0), &identity));
+        queue.batches.pop_front();
+        assert!(queue.can_send(Timestamp(0), &identity));
     }
 }

@@ -51,6 +51,8 @@ pub(super) struct Batch {
     pub(super) sequence: Option<i32>,
     /// What the attempt in flight carries; differs from `sequence` when an earlier batch failed meanwhile.
     pub(super) sent_sequence: Option<i32>,
+    /// How many batches of its partition had a sequence before this one.
+    pub(super) ordinal: u64,
 }
 
 impl Batch {
@@ -69,6 +71,7 @@ impl Batch {
             uncertain: false,
             sequence: None,
             sent_sequence: None,
+            ordinal: 0,
         }
     }
 
