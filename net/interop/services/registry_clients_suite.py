@@ -21,7 +21,7 @@ from check import Skip, check, equal, main, true
 from harness import install
 
 SOURCE = os.path.join(INTEROP, "registry")
-PYTHON_PACKAGES = [install.CONFLUENT.replace("==", "[avro,json,protobuf]==")]
+PYTHON_PACKAGES = [install.CONFLUENT.replace("==", "[avro,json,protobuf]=="), "fastavro==1.14.0", "jsonschema==4.26.0", "protobuf==7.37.1"]
 PYTHON, CONFLUENT_JS, KAFKAJS, RUST = "confluent-kafka", "confluent-js", "kafkajs", "rust"
 CLIENTS = [PYTHON, CONFLUENT_JS, KAFKAJS, RUST]
 RECORD = {"id": 7, "item": "Käse \"alt\"", "customer": {"name": "名前"}}
