@@ -276,14 +276,14 @@ pub fn shorten(command: Command) -> Command {
     };
     let services = named(|name| SERVICES.contains(&name));
     let tools = named(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
-    let mut lines = Vec::new();
-    if !services.is_empty() {
-        lines.push(format!("Schemas and services: {}", services.join(", ")));
-    }
-    lines.extend(wrapped("Kafka's tools, with Kafka's flags:", &tools));
-    lines.push("For installation: completion (shell completion), manual (man pages)".to_owned());
+    let mut lines = wrapped("Kafka's tools, with Kafka's flags:", &tools);
+    lines.push(match &services[..] {
+        [] => "For installation: completion (shell completion), manual (man pages)".to_owned(),
+        names => format!("Services: {}. For installation: completion, manual", names.join(", ")),
+    });
     let codes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    let codes: Vec<String> = codes.lines().skip(1).map(|code| format!(" {}", code.trim())).collect();
+    let codes: Vec<String> =
+        codes.lines().skip(1).map(|code| format!("[{}", code.trim().replacen("  ", "] ", 1))).collect();
     let command =
         command.after_help(format!("{}\n\n{}", lines.join("\n"), wrapped("Exit codes:", &codes).join("\n")));
     let hidden = services.into_iter().chain(tools).chain(["completion", "manual"].map(String::from));
