@@ -1,4 +1,4 @@
-//! Files and child processes for the connectors of Klamm's Kafka Connect.
+//! Files, child processes and the drivers of external systems for the connectors of Klamm's Kafka Connect.
 
 #![forbid(unsafe_code)]
 
@@ -6,6 +6,8 @@ mod files;
 mod offsets;
 mod process;
 mod streams;
+#[allow(dead_code)]
+mod tls;
 
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};

@@ -29,7 +29,15 @@ pub(crate) fn key_seed() -> [u8; 32] {
 pub(crate) fn catalog(worker: &Config) -> Result<Catalog, Failure> {
     let mut catalog = Catalog::default();
     let builtin = klamm_connect_builtin::classes(worker).map_err(refused)?;
-    builtin.into_iter().chain(klamm_connect_mirror::classes()).for_each(|class| catalog.add(class));
+    let classes = [
+        builtin,
+        klamm_connect_mirror::classes(),
+        klamm_connect_cdc::classes(),
+        klamm_connect_jdbc::classes(),
+        klamm_connect_objects::classes(),
+        klamm_connect_sinks::classes(),
+    ];
+    classes.into_iter().flatten().for_each(|class| catalog.add(class));
     Ok(catalog)
 }
 

@@ -36,13 +36,14 @@ use std::io;
 use std::sync::Arc;
 
 use klamm_common::config::{ConfigError, ConfigErrorKind, TlsSettings, TlsVersion};
+use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, SupportedProtocolVersion};
 
 use crate::platform::Platform;
 use identities::Identities;
-use verify::{Servers, Trust};
+use verify::{AnyServer, Servers, Trust};
 
 pub use certificate::{Described, describe};
 pub use exchange::Peers;
@@ -72,9 +73,18 @@ impl ClientTls {
         Self::new(settings, Servers { trust, checks_names: settings.checks_names }, identities)
     }
 
+    /// Encrypts without verifying the server, as the mode `require` of database clients does. It gives no protection against
+    /// an attacker on the network path.
+    ///
+    /// # Errors
+    /// With the setting to change.
+    pub fn unverified(settings: &TlsSettings) -> Result<Self, ConfigError> {
+        Self::new(settings, AnyServer, settings.keystore.as_ref().map(Identities::open).transpose()?)
+    }
+
     fn new(
         settings: &TlsSettings,
-        verifier: Servers,
+        verifier: impl ServerCertVerifier + 'static,
         identities: Option<Identities>,
     ) -> Result<Self, ConfigError> {
         let builder = ClientConfig::builder_with_provider(provider(settings)?)

@@ -133,6 +133,25 @@ impl ServerCertVerifier for Servers {
     handshake_signatures!();
 }
 
+/// Accepts any server that holds the key of its certificate.
+#[derive(Debug)]
+pub(super) struct AnyServer;
+
+impl ServerCertVerifier for AnyServer {
+    fn verify_server_cert(
+        &self,
+        _certificate: &CertificateDer<'_>,
+        _others: &[CertificateDer<'_>],
+        _name: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        _now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    handshake_signatures!();
+}
+
 /// Verifies clients.
 #[derive(Debug)]
 pub(super) struct Clients {

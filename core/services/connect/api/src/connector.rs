@@ -14,6 +14,7 @@ use crate::call::{Cx, Input};
 use crate::config::{Config, ConfigDef, ConfigError};
 use crate::error::Error;
 use crate::record::{Position, SinkRecord, SourceOffsets, SourceRecord};
+use crate::remote::Probe;
 
 /// The direction of a connector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +70,16 @@ pub trait ConnectorClass: Debug + Send + Sync {
 
     /// Problems that the definition cannot express.
     fn check(&self, _config: &Config, _access: &Access) -> Vec<ConfigError> {
+        Vec::new()
+    }
+
+    /// Problems that only the external system can reveal. The worker asks for a configuration that has no other problem.
+    fn probe(&self, _config: &Config, _access: &Access) -> Option<Box<dyn Probe>> {
+        None
+    }
+
+    /// Warnings about keys that are accepted but deserve attention, such as renamed ones.
+    fn warnings(&self, _config: &Config) -> Vec<ConfigError> {
         Vec::new()
     }
 

@@ -13,6 +13,7 @@ mod connector;
 mod error;
 pub mod offset_file;
 mod record;
+pub mod remote;
 
 pub use call::{Call, Cx, Input, Payload, Reply};
 pub use config::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Settings, Validator};

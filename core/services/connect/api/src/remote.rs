@@ -1,0 +1,116 @@
+//! What connectors to external servers have in common: TLS settings, backoff, and validation against the server.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use dyn_clone::DynClone;
+use klamm_common::config::SecretText;
+use klamm_service::{CallError, Timestamp};
+
+use crate::call::{Call, Cx, Reply};
+use crate::config::{Config, ConfigError};
+use crate::connector::Access;
+
+/// Whether a connection is encrypted, and how its server is verified.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TlsMode {
+    /// No TLS.
+    #[default]
+    Disabled,
+    /// TLS if the server offers it, without verification.
+    Preferred,
+    /// TLS without verification.
+    Required,
+    /// TLS, with a certificate from a trusted authority.
+    VerifyCa,
+    /// TLS, with a certificate from a trusted authority that names the host.
+    VerifyFull,
+}
+
+/// The TLS settings of a connection. Without a truststore or `ca_file`, the system's authorities are trusted.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Tls {
+    /// The mode.
+    pub mode: TlsMode,
+    /// Kafka's `ssl.*` keys, such as `ssl.truststore.location` and `ssl.key.password`.
+    pub properties: BTreeMap<String, SecretText>,
+    /// A PEM or DER file of trusted authorities.
+    pub ca_file: Option<String>,
+    /// A PEM or DER file with the client's certificate.
+    pub certificate_file: Option<String>,
+    /// A PEM or DER file with the client's private key.
+    pub key_file: Option<String>,
+    /// The directories that all files must be in.
+    pub directories: Vec<String>,
+}
+
+impl Tls {
+    /// Settings without stores.
+    pub fn new(mode: TlsMode, access: &Access) -> Self {
+        Self { mode, directories: access.directories.clone(), ..Self::default() }
+    }
+
+    /// Adds the keys of `config` that consist of `prefix` and one of Kafka's `ssl.*` keys.
+    #[must_use]
+    pub fn with_prefixed(mut self, config: &Config, prefix: &str) -> Self {
+        for (key, value) in config.iter().filter(|(_, value)| !value.is_empty()) {
+            if let Some(key) = key.strip_prefix(prefix).filter(|key| key.starts_with("ssl.")) {
+                self.properties.insert(key.to_owned(), SecretText::new(value.as_str()));
+            }
+        }
+        self
+    }
+}
+
+/// Exponential backoff with jitter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Backoff {
+    first_ms: u64,
+    max_ms: u64,
+    failures: u32,
+}
+
+impl Backoff {
+    /// The delay starts at `first_ms`, and doubles up to `max_ms`.
+    pub fn new(first_ms: u32, max_ms: u32) -> Self {
+        Self { first_ms: first_ms.into(), max_ms: max_ms.max(first_ms).into(), failures: 0 }
+    }
+
+    /// Counts a failure, and returns the time of the next attempt.
+    pub fn fail(&mut self, cx: &mut Cx<'_>) -> Timestamp {
+        let delay = (self.first_ms << self.failures.min(31)).min(self.max_ms);
+        self.failures = self.failures.saturating_add(1);
+        let jittered = delay - delay / 5 + cx.rng.below(2 * (delay / 5) + 1);
+        cx.now.monotonic.after_ms(jittered.cast_signed())
+    }
+
+    /// The number of failures since the last success.
+    pub fn failures(&self) -> u32 {
+        self.failures
+    }
+
+    /// Counts a success.
+    pub fn reset(&mut self) {
+        self.failures = 0;
+    }
+}
+
+/// Validates a configuration against its server, one call at a time. It changes nothing on the server.
+pub trait Probe: DynClone + Debug + Send {
+    /// `reply` is `None` at first, and then the result of the last call.
+    fn step(&mut self, reply: Option<Result<Reply, CallError>>) -> ProbeStep;
+}
+
+dyn_clone::clone_trait_object!(Probe);
+
+/// What a [`Probe`] does next.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum ProbeStep {
+    /// Makes a call.
+    Call(Call),
+    /// Ends with the problems that it has found.
+    Done(Vec<ConfigError>),
+}

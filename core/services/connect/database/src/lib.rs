@@ -1,0 +1,3 @@
+//! The calls of connectors on PostgreSQL, MySQL and MariaDB.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,12 @@
+//! The sink connectors for Elasticsearch, OpenSearch, HTTP and Redis.
+
+#![forbid(unsafe_code)]
+
+use std::sync::Arc;
+
+use klamm_connect_api::ConnectorClass;
+
+/// The connector classes of this crate.
+pub fn classes() -> Vec<Arc<dyn ConnectorClass>> {
+    Vec::new()
+}

@@ -1,0 +1,3 @@
+//! A stream thread as a service: membership, restoration, commits and queries.
+
+#![forbid(unsafe_code)]

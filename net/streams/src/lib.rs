@@ -1,0 +1,3 @@
+//! Kafka Streams for Rust: stream processing with local state and exactly-once.
+
+#![forbid(unsafe_code)]
