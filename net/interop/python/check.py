@@ -5,6 +5,8 @@ then `@@{"check": NAME, "result": "passed|failed|skipped", "seconds": S, "note":
 The runner passes its wishes in the environment, see `Environment`. The suites in Java, Go and Node keep the same contract.
 """
 
+import atexit
+import contextlib
 import json
 import os
 import re
@@ -16,6 +18,9 @@ import traceback
 #: The real standard output; `sys.stdout` is redirected so that prints of clients do not disturb the results.
 _RESULTS = os.fdopen(os.dup(1), "w", buffering=1, encoding="utf-8")
 _CHECKS = []
+#: What must be cleaned up at exit. `main` exits without running the functions of `atexit`.
+AT_EXIT = contextlib.ExitStack()
+atexit.register(AT_EXIT.close)
 
 
 class Skip(Exception):
@@ -121,6 +126,7 @@ def main(client, version):
             traceback.print_exc()
             result, note = "failed", f"{type(error).__name__}: {error}"
         say(check=check_name, result=result, seconds=round(time.monotonic() - start, 3), note=note[:600])
+    AT_EXIT.close()
     say(end=True)
     # Client libraries leave threads behind that may not end by themselves.
     _RESULTS.flush()

@@ -1,9 +1,8 @@
 """The real servers that connectors are tested with. Each listens on loopback, has a new data directory, and is killed at exit.
 
-A server that is not installed comes from conda-forge or Debian. `install.Missing` says that this was not possible.
+A server that is not installed comes from conda-forge or Debian. If that is not possible, the check is skipped.
 """
 
-import atexit
 import glob
 import http.client
 import os
@@ -18,6 +17,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from support import SECONDS_MAX, WORK, request
 
+from check import AT_EXIT, Skip
 from harness import install
 
 HOST = "127.0.0.1"
@@ -37,8 +37,11 @@ def conda(label: str, *packages: str) -> str:
     directory = os.path.join("/var/cache/klamm-interop" if UNPRIVILEGED else install.cache(), f"conda-{label}")
     prefix = os.path.join(directory, "prefix")
     create = ["create", "-q", "-y", "-p", prefix, "-c", "conda-forge", *packages]
-    install.once(directory, install.fingerprint(*packages),
-                 lambda: install.command([install.need("micromamba"), *create], f"installing {' '.join(packages)}"))
+    try:
+        install.once(directory, install.fingerprint(*packages),
+                     lambda: install.command([install.need("micromamba"), *create], f"installing {' '.join(packages)}"))
+    except install.Missing as reason:
+        raise Skip(str(reason)) from reason
     return prefix
 
 
@@ -68,7 +71,7 @@ class Process:
         self.variables: dict[str, str] = {}
         self.process: Optional["subprocess.Popen[bytes]"] = None
         self.own(self.directory)
-        atexit.register(self.remove)
+        AT_EXIT.callback(self.remove)
 
     def own(self, path: str) -> str:
         """Gives a file to the server's user."""

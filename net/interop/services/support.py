@@ -4,7 +4,6 @@ Each `NAME_suite.py` in this directory is a suite, which `net/interop/run --only
 `KLAMM_INTEROP_PROGRAM` before it imports this module.
 """
 
-import atexit
 import base64
 import dataclasses
 import http.client
@@ -24,10 +23,12 @@ ROOT = os.path.dirname(os.path.dirname(INTEROP))
 sys.path[:0] = [os.path.join(INTEROP, "python"), INTEROP]
 sys.dont_write_bytecode = True
 
+from check import AT_EXIT
+
 PROGRAM = os.path.abspath(os.environ["KLAMM_INTEROP_PROGRAM"])
 #: The working directory of every command. It is removed at exit, or by the runner together with its broker's directory.
 WORK = tempfile.mkdtemp(prefix="klamm-services-", dir=os.path.dirname(os.environ.get("KLAMM_INTEROP_DATA", "")) or None)
-atexit.register(shutil.rmtree, WORK, ignore_errors=True)
+AT_EXIT.callback(shutil.rmtree, WORK, ignore_errors=True)
 #: The time after which a command, a start or a request counts as hung, also on a busy machine.
 SECONDS_MAX = 120
 
@@ -61,7 +62,7 @@ class Server:
         self.process = subprocess.Popen([PROGRAM, "-o", "json", *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                         stderr=descriptor, text=True, cwd=WORK, env={**os.environ, **(variables or {})})
         os.close(descriptor)
-        atexit.register(self.kill)
+        AT_EXIT.callback(self.kill)
         assert self.process.stdout is not None
         line = self.process.stdout.readline() if select.select([self.process.stdout], [], [], SECONDS_MAX)[0] else ""
         if not line:
