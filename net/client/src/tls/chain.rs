@@ -82,6 +82,11 @@ impl Anchors {
         self.0.is_empty()
     }
 
+    /// All certificates, as DER.
+    pub(super) fn certificates(&self) -> Vec<Vec<u8>> {
+        self.0.values().flatten().map(|der| der.to_vec()).collect()
+    }
+
     /// The distinct subjects, as DER.
     pub(super) fn subjects(&self) -> Vec<Vec<u8>> {
         self.0.values().filter_map(|named| Some(parse(&named[0])?.subject().as_raw().to_vec())).collect()

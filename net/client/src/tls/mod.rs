@@ -158,6 +158,26 @@ pub fn certificates_in(pem: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(pem::certificates(&pem::sections(pem)?))
 }
 
+/// The certificates of the truststore, or else of the system, as DER: for a library that does TLS itself.
+///
+/// # Errors
+/// With the setting to change.
+pub fn trusted_certificates(settings: &TlsSettings) -> Result<Vec<Vec<u8>>, ConfigError> {
+    Ok(trust(settings)?.anchors().certificates())
+}
+
+/// A chain of certificates and its private key, as DER. The key is PKCS #8, PKCS #1 or SEC 1.
+pub type ClientIdentity = (Vec<Vec<u8>>, Vec<u8>);
+
+/// The first entry of the keystore, if there is one: for a library that does TLS itself.
+///
+/// # Errors
+/// With the setting to change.
+pub fn client_identity(settings: &TlsSettings) -> Result<Option<ClientIdentity>, ConfigError> {
+    let first = settings.keystore.as_ref().map(store::keys).transpose()?.into_iter().flatten().next();
+    Ok(first.map(|entry| (entry.chain.iter().map(|der| der.to_vec()).collect(), entry.key)))
+}
+
 fn trust(settings: &TlsSettings) -> Result<Arc<Trust>, ConfigError> {
     Ok(Arc::new(match &settings.truststore {
         Some(truststore) => Trust::Store(Arc::new(store::anchors(truststore)?)),
