@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use klamm_connect_api::remote::Probe;
 use klamm_connect_api::{Catalog, Config, ConfigDef, ConfigError, ConnectorClass, ConnectorType};
 use klamm_connect_tasks::{check_connector, connector_definition, is_common_key};
 
 use crate::calls::{Resolve, Resolved};
 use crate::config::WorkerConfig;
-use crate::secrets::{self, Mask};
+use crate::secrets::{self, Mask, Secrets};
 
 const NAME_BYTES_MAX: usize = 1_024;
 const ERRORS_MAX: usize = 200;
@@ -22,9 +23,17 @@ pub(crate) struct Validation {
     pub(crate) definition: ConfigDef,
     pub(crate) errors: Vec<ConfigError>,
     pub(crate) warnings: Vec<ConfigError>,
+    /// For a configuration without errors.
+    pub(crate) probe: Option<Box<dyn Probe>>,
+    secrets: Secrets,
 }
 
 impl Validation {
+    pub(crate) fn add_errors(&mut self, errors: Vec<ConfigError>) {
+        let scrubbed = |error: ConfigError| ConfigError::new(error.key, self.secrets.scrub(&error.message));
+        self.errors.extend(errors.into_iter().take(ERRORS_MAX).map(scrubbed));
+    }
+
     /// Why the configuration is refused.
     pub(crate) fn refusal(&self) -> Option<String> {
         let (count, lines) =
@@ -81,7 +90,8 @@ pub(crate) fn validate(
     for problem in errors.iter_mut().chain(&mut warnings) {
         problem.message = secrets.scrub(&problem.message);
     }
-    Ok(Validation { class: class.name().to_owned(), definition, errors, warnings })
+    let probe = errors.is_empty().then(|| class.probe(&config, &worker.runner.access)).flatten();
+    Ok(Validation { class: class.name().to_owned(), definition, errors, warnings, probe, secrets })
 }
 
 fn unsupported(catalog: &Catalog, config: &Config) -> String {
@@ -118,6 +128,7 @@ fn warnings(
     config: &Config,
 ) -> Vec<ConfigError> {
     let mut warnings = klamm_connect_transforms::warnings(config);
+    warnings.extend(class.warnings(config));
     let known: BTreeSet<&str> = definition.keys().iter().map(|key| &*key.name).collect();
     let reported: BTreeSet<String> = warnings.iter().map(|warning| warning.key.clone()).collect();
     let is_unknown = |key: &&String| {

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::Coordinator;
 use super::jobs::{Chore, Interrupt, Job, Lock, Stage, Step, wait_until};
+use super::probing::Probing;
 use super::runs::{Lookup, Owner};
 use crate::calls::Resolved;
 use crate::config::TargetState;
@@ -47,8 +48,11 @@ impl Coordinator {
 
     pub(super) fn validate(&mut self, cx: &mut Cx<'_>, job: &mut Job, config: &Config) -> Step<Validation> {
         let values = self.values(cx, job, config)?;
-        Ok(validate(&self.config, &self.catalog, config, &values)
-            .map_err(|reason| Response::error(400, reason))?)
+        let mut validation = validate(&self.config, &self.catalog, config, &values)
+            .map_err(|reason| Response::error(400, reason))?;
+        let errors = job.probing.get_or_insert_with(|| Probing::new(validation.probe.take())).advance(cx)?;
+        validation.add_errors(errors);
+        Ok(validation)
     }
 
     /// Writes to the config topic, and responds when the records have been read back.

@@ -12,6 +12,7 @@ use klamm_service::{Collector, Event, ExchangeId, Halt, RequestHead, Timestamp};
 use klamm_wire::Str;
 
 use super::forwarding::CONFIG_OFFSET;
+use super::probing::Probing;
 use super::runs::Lookup;
 use super::{Coordinator, Timer};
 use crate::flaw::WorkerFlaw;
@@ -70,6 +71,7 @@ pub(super) struct Job {
     pub(super) origin: Origin,
     pub(super) stage: Stage,
     pub(super) lookup: Option<Lookup>,
+    pub(super) probing: Option<Probing>,
     /// The round of fencing that the job has started.
     pub(super) fencing: Option<Fencing>,
     lock: Option<Lock>,
@@ -141,6 +143,7 @@ impl Jobs {
                 origin,
                 stage: Stage::Ready,
                 lookup: None,
+                probing: None,
                 fencing: None,
                 lock: None,
                 deadline,
@@ -308,6 +311,10 @@ impl Coordinator {
                 Response::error(500, "Request timed out. It may still take effect.")
             }
             _ if self.shutdown.is_some() => Response::error(503, "The worker is shutting down."),
+            _ if matches!(job.probing, Some(Probing::Waiting(..))) => Response::error(
+                500,
+                "Request timed out: the connector's server has not responded to the validation.",
+            ),
             _ if !self.is_loaded() => Response::error(503, "The worker is still starting up."),
             _ if !self.group.is_stable() || matches!(job.stage, Stage::NotBefore(_)) => Response::error(
                 409,
@@ -328,6 +335,9 @@ impl Coordinator {
         }
         if let Some(lookup) = job.lookup.take() {
             self.runs.cancel_lookup(cx, &lookup);
+        }
+        if let Some(probing) = job.probing.take() {
+            probing.cancel(cx);
         }
         if let Some(lock) = job.lock.take() {
             self.jobs.locks.remove(&lock);

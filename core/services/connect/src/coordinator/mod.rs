@@ -17,6 +17,7 @@ mod forwarding;
 mod jobs;
 mod loggers;
 mod metrics;
+mod probing;
 mod publishing;
 mod runs;
 mod shutdown;

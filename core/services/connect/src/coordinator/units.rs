@@ -140,7 +140,10 @@ impl Coordinator {
     }
 
     pub(super) fn on_reply(&mut self, id: CallId, reply: Result<Reply, CallError>) {
-        let Some(owner) = self.runs.end_lookup(id) else { return };
+        let Some(owner) = self.runs.end_lookup(id) else {
+            let probings = self.jobs.all.values_mut().filter_map(|job| job.probing.as_mut());
+            return probings.for_each(|probing| probing.on_reply(id, &reply));
+        };
         let done = Lookup::Done(match reply {
             Ok(reply) => {
                 Ok(reply.get::<Resolved>().expect("the executor answers Resolve with Resolved").clone())

@@ -27,7 +27,7 @@ pub(crate) fn keys(catalog: &Catalog, name: &str) -> Result<Value, Response> {
 
 /// `config` has its variables unresolved.
 pub(crate) fn validated(validation: &Validation, config: &Config, providers: &[String]) -> Value {
-    let Validation { class, definition, errors, warnings } = validation;
+    let Validation { class, definition, errors, warnings, .. } = validation;
     let shown = Mask::new(definition, providers).apply(config);
     let mut messages: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     errors.iter().for_each(|error| messages.entry(&error.key).or_default().push(&error.message));
