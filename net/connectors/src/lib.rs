@@ -3,15 +3,17 @@
 #![forbid(unsafe_code)]
 
 mod files;
+mod http;
 mod offsets;
 mod process;
+mod redis;
 mod streams;
-#[allow(dead_code)]
 mod tls;
 
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};
 use klamm_connect_builtin::calls::{FileCall, ProcessCall};
+use klamm_connect_sinks::calls::{HttpCall, RedisCall};
 use klamm_service::CallError;
 
 pub use files::read_file;
@@ -28,6 +30,10 @@ pub async fn execute(call: Call) -> Result<Reply, CallError> {
         process::execute(call).await
     } else if let Some(call) = call.get::<OffsetFileCall>().cloned() {
         blocking(move || offsets::execute(&call)).await
+    } else if let Some(call) = call.get::<HttpCall>() {
+        http::execute(call).await
+    } else if let Some(call) = call.get::<RedisCall>() {
+        redis::execute(call).await
     } else {
         Err(unsupported())
     }

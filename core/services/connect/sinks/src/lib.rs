@@ -1,6 +1,22 @@
 //! The sink connectors for Elasticsearch, OpenSearch, HTTP and Redis.
+//!
+//! They share one task, which batches, retries and tracks offsets. A *destination* turns records into [`calls`], and their replies
+//! into a verdict for each record.
 
 #![forbid(unsafe_code)]
+
+pub mod calls;
+mod class;
+mod destination;
+mod http;
+mod keys;
+mod redis;
+mod search;
+mod task;
+#[cfg(test)]
+mod testing;
+mod values;
+mod web;
 
 use std::sync::Arc;
 
@@ -8,5 +24,5 @@ use klamm_connect_api::ConnectorClass;
 
 /// The connector classes of this crate.
 pub fn classes() -> Vec<Arc<dyn ConnectorClass>> {
-    Vec::new()
+    [search::classes(), http::classes(), redis::classes()].concat()
 }

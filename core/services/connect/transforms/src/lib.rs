@@ -25,7 +25,7 @@ mod transform;
 mod validation;
 
 pub use chain::Chain;
-pub use converter::{Converters, Encoded};
+pub use converter::{Converters, Encoded, PlainJson};
 pub use failure::{Failure, Stage};
 pub use plugin::{Plugin, PluginType};
 pub use validation::{check, definition, warnings};

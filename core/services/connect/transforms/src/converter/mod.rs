@@ -21,6 +21,7 @@ use crate::plugin::{Class, ConverterClass, Part};
 use binary::Binary;
 pub(crate) use classes::{CLASSES, HEADER_CLASSES};
 use json::Json;
+pub use json::PlainJson;
 use registry::Registered;
 use string::Text;
 

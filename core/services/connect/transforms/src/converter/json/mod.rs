@@ -22,6 +22,25 @@ const CACHE_BYTES: usize = 16 << 20;
 /// A larger buffer is released after its record.
 const BUFFER_BYTES: usize = 1 << 20;
 
+/// Writes values as `JsonConverter` does without schemas, for connectors that send JSON.
+#[derive(Clone, Copy, Debug)]
+pub struct PlainJson(Writer);
+
+impl PlainJson {
+    /// Decimals are numbers, or else Base64.
+    pub fn new(has_numeric_decimals: bool) -> Self {
+        Self(Writer { replaces_null: true, has_numeric_decimals })
+    }
+
+    /// Appends one value, without a line break.
+    ///
+    /// # Errors
+    /// The value does not match its schema. A part of it may have been appended.
+    pub fn write(self, out: &mut Vec<u8>, data: &Data) -> Result<(), Error> {
+        self.0.value(out, data.schema.as_ref(), &data.value).map_err(Error::data)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Json {
     has_envelope: bool,

@@ -1,0 +1,103 @@
+//! What differs between the sinks.
+
+use std::fmt::Debug;
+
+use klamm_connect_api::remote::Probe;
+use klamm_connect_api::{Call, Error, Reply, SinkRecord};
+use klamm_service::CallError;
+
+pub(crate) trait Destination: Probe + Clone + 'static {
+    /// An encoded record. It is cheap to clone.
+    type Item: Clone + Debug + Send;
+
+    fn limits(&self) -> Limits;
+
+    /// The item and its size, or the verdict on a record that is not sent.
+    fn encode(&mut self, record: &SinkRecord) -> Result<(Self::Item, usize), Verdict>;
+
+    /// The call for the first items, and their number. That is 0 for a call that prepares the next one.
+    fn request(&mut self, items: &[Self::Item]) -> (Call, usize);
+
+    /// One verdict for each item of the last call.
+    fn response(
+        &mut self,
+        items: &[Self::Item],
+        reply: Result<Reply, CallError>,
+    ) -> Result<Vec<Verdict>, Trouble>;
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    pub(crate) batch_records: usize,
+    /// A batch ends with the record that reaches this size.
+    pub(crate) batch_bytes: usize,
+    pub(crate) linger_ms: u32,
+    pub(crate) retries: u32,
+    pub(crate) backoff_ms: u32,
+}
+
+/// What has become of one record.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Verdict {
+    Done,
+    /// The server has no capacity for it now.
+    Again(String),
+    /// `errors.tolerance` applies.
+    Rejected(Error),
+    /// The connector's own keys allow skipping it. It is still a dead letter if `errors.tolerance` is `all`.
+    Skipped(Error),
+}
+
+impl From<Error> for Verdict {
+    fn from(error: Error) -> Self {
+        Self::Rejected(error)
+    }
+}
+
+impl Verdict {
+    pub(crate) fn skipped_if(is_skipped: bool, error: Error) -> Self {
+        if is_skipped { Self::Skipped(error) } else { Self::Rejected(error) }
+    }
+}
+
+/// Why a whole call has failed.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Trouble {
+    /// The server is down or overloaded. The call is repeated without a limit, and not before the delay that the server asks for.
+    Unavailable {
+        reason: String,
+        delay_ms: u32,
+    },
+    /// The call is repeated `max.retries` times. Then it is refused with this verdict, or the task fails if there is none.
+    Failed(String, Option<Verdict>),
+    /// The server does not accept the batch. It is halved until the verdict concerns one record.
+    Refused(Verdict),
+    Fatal(String),
+}
+
+impl Trouble {
+    pub(crate) fn unavailable(reason: impl Into<String>) -> Self {
+        Self::Unavailable { reason: reason.into(), delay_ms: 0 }
+    }
+
+    pub(crate) fn into_reason(self) -> String {
+        match self {
+            Self::Unavailable { reason, .. } | Self::Failed(reason, _) | Self::Fatal(reason) => reason,
+            Self::Refused(Verdict::Rejected(error) | Verdict::Skipped(error)) => error.message,
+            Self::Refused(_) => "The server has refused the request".into(),
+        }
+    }
+}
+
+/// The content of a reply.
+pub(crate) fn content<T: Clone + 'static>(reply: Result<Reply, CallError>) -> Result<T, Trouble> {
+    match reply {
+        Ok(reply) => {
+            reply.get().cloned().ok_or_else(|| Trouble::Fatal("A call has a reply of the wrong type".into()))
+        }
+        Err(CallError::NotSent(reason)) => Err(Trouble::unavailable(&*reason)),
+        Err(CallError::Refused(reason)) => Err(Trouble::Fatal(reason.to_string())),
+        Err(CallError::Unknown(reason)) => Err(Trouble::Failed(reason.to_string(), None)),
+        Err(other) => Err(Trouble::Failed(other.to_string(), None)),
+    }
+}
