@@ -43,6 +43,12 @@ def transform(name: str, *variants: dict[str, str], has_parts: bool = True, **ki
     return cases
 
 
+def debezium(name: str, *variants: dict[str, str]) -> list[Case]:
+    """Each variant of one of Debezium's transforms."""
+    own = {"transforms": "t", "transforms.t.type": f"io.debezium.transforms.{name}"}
+    return [Case(converters(True) | own | {f"transforms.t.{key}": value for key, value in variant.items()}) for variant in variants]
+
+
 def predicate(name: str, negate: bool = False, /, **keys: str) -> dict[str, str]:
     """The keys that make a transform conditional."""
     own = {"predicates": "p", "predicates.p.type": f"{PACKAGE}transforms.predicates.{name}", "predicate": "p", "negate": str(negate).lower()}
@@ -62,6 +68,31 @@ def json_converter() -> list[Case]:
 CASTS = ["int8", "int16", "int32", "int64", "float32", "float64", "boolean", "string"]
 ISO = "yyyy-MM-dd'T'HH:mm:ss.SSSXXX"
 EVERY_LETTER = "G yyyy yy YYYY M MM MMM MMMM LLL w W D d F E EEEE u a H k K h mm ss S SSSS z zzzz Z XX 'o''clock'"
+
+MODE, PLACEMENT, EXPAND = "delete.tombstone.handling.mode", "table.fields.additional.placement", {"table.expand.json.payload": "true"}
+METADATA = "op,table,ts_ms,source.ts_ms,snapshot,pos:POSITION,total_order,absent"
+SHARDS = {"topic.regex": r"(.*)\.\w+\.[oO]rder.*", "topic.replacement": "$1.all"}
+
+#: The groups whose records are change events.
+DEBEZIUM_GROUPS = {
+    "ExtractNewRecordState": debezium(
+        "ExtractNewRecordState", {}, {"route.by.field": "text"}, {MODE: "rewrite", **KEEP_NULL, "route.by.field": "text"},
+        *({MODE: mode, "add.fields": METADATA, "add.headers": METADATA, "add.headers.prefix": ""}
+          for mode in ["drop", "tombstone", "delete-to-tombstone", "rewrite", "rewrite-with-tombstone"]),
+        {"drop.fields.header.name": "unchanged", "drop.fields.from.key": "true", MODE: "rewrite"},
+        {"drop.fields.header.name": "unchanged", "drop.fields.keep.schema.compatible": "false"}),
+    "EventRouter": debezium(
+        "outbox.EventRouter", {}, EXPAND, {"table.op.invalid.behavior": "fatal", "route.tombstone.on.empty.payload": "true"},
+        {**EXPAND, "table.json.payload.null.behavior": "optional_bytes", "table.json.payload.empty.array.behavior": "optional_string"},
+        {PLACEMENT: "type:header:eventType,shard:partition,absent:header", "table.field.additional.missing": "ignore",
+         "table.field.event.timestamp": "at", "route.topic.regex": "(o.*)", "route.topic.replacement": "$1.events"},
+        {**EXPAND, PLACEMENT: "type:envelope,at:envelope:time", "route.by.field": "context", "table.field.event.key": "shard"},
+        {PLACEMENT: "type:envelope", "route.by.field": "context", "table.field.event.schema.version": "shard", "table.field.event.id": "at"}),
+    "ByLogicalTableRouter": debezium(
+        "ByLogicalTableRouter", SHARDS, {**SHARDS, "key.enforce.uniqueness": "false", "schema.name.adjustment.mode": "avro"},
+        {**SHARDS, "key.field.name": "shard", "key.field.regex": r".*_(\d)", "key.field.replacement": "$1", "schema.name.adjustment.mode": "avro_unicode"})
+    + debezium("ToLogicalTopicRouter", SHARDS),
+}
 
 GROUPS = {
     "JsonConverter": json_converter(),
@@ -102,4 +133,5 @@ GROUPS = {
                                  has_parts=False),
     "ValueToKey": transform("ValueToKey", {"fields": "id"}, {"fields": "text,num,id", **KEEP_NULL}, {"fields": "when,text,id,flag,num"},
                             has_parts=False),
+    **DEBEZIUM_GROUPS,
 }

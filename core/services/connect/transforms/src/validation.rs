@@ -45,7 +45,7 @@ pub fn check(config: &Config) -> Vec<ConfigError> {
 }
 
 /// The keys of a connector that look effective and are not: as in Kafka, the keys of a converter count only if the connector
-/// also names its class, and those of a transform only if its alias is listed.
+/// also names its class, and those of a transform only if its alias is listed. Also the keys that Debezium has removed.
 pub fn warnings(connector: &Config) -> Vec<ConfigError> {
     let mut warnings = Vec::new();
     for role in ROLES.iter().filter(|role| !connector.contains_key(role.key)) {
@@ -70,6 +70,29 @@ pub fn warnings(connector: &Config) -> Vec<ConfigError> {
                     format!("{key} has no effect, because {list} does not list its alias"),
                 ));
             }
+        }
+    }
+    warnings.extend(aliases(connector, "transforms").into_iter().flat_map(|alias| removed(connector, alias)));
+    warnings
+}
+
+/// Warnings about a transform's class and keys, if Debezium has removed them.
+fn removed(connector: &Config, alias: &str) -> Vec<ConfigError> {
+    let prefix = format!("transforms.{alias}.");
+    let class_key = format!("{prefix}type");
+    let Ok(class) = Class::find(transform::CLASSES, connector, &class_key) else { return Vec::new() };
+    let definition = (class.definition)();
+    let mut warnings = Vec::new();
+    if class.name.ends_with(".UnwrapFromEnvelope") {
+        let message =
+            format!("{class_key}: Debezium has renamed UnwrapFromEnvelope to ExtractNewRecordState");
+        warnings.push(ConfigError::new(class_key, message));
+    }
+    for (old, new) in transform::debezium::REMOVED_KEYS {
+        let key = format!("{prefix}{old}");
+        if connector.contains_key(&key) && definition.keys().iter().any(|known| known.name == old) {
+            let message = format!("{key} is deprecated, and Debezium 3.7 ignores it: use {prefix}{new}");
+            warnings.push(ConfigError::new(key, message));
         }
     }
     warnings

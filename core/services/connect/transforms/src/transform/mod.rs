@@ -1,6 +1,7 @@
 //! The transforms.
 
 mod cast;
+pub(crate) mod debezium;
 mod extract_field;
 pub(crate) mod fields;
 mod flatten;
@@ -19,6 +20,7 @@ use klamm_connect_api::{ConfigDef, Data, Error, Record, Settings};
 
 use crate::plugin::{Class, Invalid, Part, TransformClass};
 use cast::Cast;
+use debezium::{EventRouter, ExtractNewRecordState, TableRouter};
 use extract_field::ExtractField;
 use flatten::Flatten;
 use headers::{DropHeaders, HeaderFrom, InsertHeader};
@@ -113,6 +115,17 @@ pub(crate) const CLASSES: &[TransformClass] = &[
     class::<OnPart<TimestampConverter>>("org.apache.kafka.connect.transforms.TimestampConverter$Value"),
     class::<TimestampRouter>("org.apache.kafka.connect.transforms.TimestampRouter"),
     class::<ValueToKey>("org.apache.kafka.connect.transforms.ValueToKey"),
+    class::<TableRouter>("io.debezium.transforms.ByLogicalTableRouter"),
+    class::<ExtractNewRecordState>("io.debezium.transforms.ExtractNewRecordState"),
+    Class {
+        create: |settings, _| Ok(Box::new(TableRouter::with_key_field(settings, "__dbz__sourceIdentifier")?)),
+        ..class::<TableRouter>("io.debezium.transforms.ToLogicalTopicRouter")
+    },
+    Class {
+        create: |settings, _| Ok(Box::new(ExtractNewRecordState::with_defaults(settings, true)?)),
+        ..class::<ExtractNewRecordState>("io.debezium.transforms.UnwrapFromEnvelope")
+    },
+    class::<EventRouter>("io.debezium.transforms.outbox.EventRouter"),
 ];
 
 #[derive(Clone, Debug)]

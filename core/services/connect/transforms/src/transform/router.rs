@@ -12,7 +12,7 @@ use crate::transform::{Outcome, Transform, fields};
 pub(super) struct RegexRouter {
     regex: Regex,
     replacement: Replacement,
-    routes: TopicCache<Str>,
+    routes: TopicCache<Option<Str>>,
 }
 
 impl Transform for RegexRouter {
@@ -29,25 +29,37 @@ impl Transform for RegexRouter {
     }
 
     fn new(settings: &Settings, _: Part) -> Result<Self, Invalid> {
-        let regex =
-            Regex::new(&fields::text(settings, "regex")).map_err(|error| Invalid::new("regex", error))?;
-        let replacement = regex.replacement(&fields::text(settings, "replacement"));
-        let replacement = replacement.map_err(|error| Invalid::new("replacement", error))?;
-        Ok(Self { regex, replacement, routes: TopicCache::default() })
+        Self::with_keys(settings, "regex", "replacement")
     }
 
     fn apply(&mut self, record: &mut Record, _: Option<i64>) -> Result<Outcome, Error> {
-        let topic = &record.topic;
-        let route = || -> Result<Str, RegexError> {
-            let matches = self.regex.matches(topic)?;
-            Ok(if matches {
-                self.regex.replace_first(topic, &self.replacement)?.into()
-            } else {
-                topic.clone()
-            })
-        };
-        record.topic = self.routes.get(topic, || route().map_err(Error::data))?;
+        if let Some(topic) = self.route(&record.topic)? {
+            record.topic = topic;
+        }
         Ok(Outcome::Keep)
+    }
+}
+
+impl RegexRouter {
+    pub(super) fn with_keys(
+        settings: &Settings,
+        regex_key: &'static str,
+        replacement_key: &'static str,
+    ) -> Result<Self, Invalid> {
+        let regex =
+            Regex::new(&fields::text(settings, regex_key)).map_err(|error| Invalid::new(regex_key, error))?;
+        let replacement = regex.replacement(&fields::text(settings, replacement_key));
+        let replacement = replacement.map_err(|error| Invalid::new(replacement_key, error))?;
+        Ok(Self { regex, replacement, routes: TopicCache::default() })
+    }
+
+    /// The new name, if the expression matches.
+    pub(super) fn route(&mut self, topic: &Str) -> Result<Option<Str>, Error> {
+        let route = || -> Result<Option<Str>, RegexError> {
+            let replace = || self.regex.replace_first(topic, &self.replacement).map(Str::from);
+            self.regex.matches(topic)?.then(replace).transpose()
+        };
+        self.routes.get(topic, || route().map_err(Error::data))
     }
 }
 
