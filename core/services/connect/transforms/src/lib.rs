@@ -5,7 +5,7 @@
 //! - [`Plugin`] lists the classes. [`definition`], [`check`] and [`warnings`] validate the keys that configure them.
 //! - [`java`] has the regular expressions and date patterns that Connect's configurations use.
 //!
-//! Results equal those of Apache Kafka's classes; `docs/use/connect-transforms.md` lists the differences.
+//! Results equal those of Apache Kafka's and Debezium's classes; `docs/use/connect-transforms.md` lists the differences.
 
 #![forbid(unsafe_code)]
 
@@ -28,4 +28,5 @@ pub use chain::Chain;
 pub use converter::{Converters, Encoded, PlainJson};
 pub use failure::{Failure, Stage};
 pub use plugin::{Plugin, PluginType};
+pub use transform::debezium::NameAdjustment;
 pub use validation::{check, definition, warnings};
