@@ -15,6 +15,17 @@ pub trait Checker: 'static {
     /// Called for everything that a process does, when it does it.
     fn observe(&mut self, _stage: &mut Stage, _origin: &Origin, _observation: Observation<'_>) {}
 
+    /// Called instead of [`Checker::observe`] for the events, requests and responses of a process, with the index of their task.
+    fn observe_task(
+        &mut self,
+        stage: &mut Stage,
+        origin: &Origin,
+        _task: usize,
+        observation: Observation<'_>,
+    ) {
+        self.observe(stage, origin, observation);
+    }
+
     /// What the processes still have to do, in words. Called repeatedly after all faults are healed and all awaited processes
     /// have finished. The run fails if it does not return `None` within a minute of simulated time.
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String>;

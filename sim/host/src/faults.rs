@@ -4,7 +4,9 @@ use klamm_sim::clock::Time;
 use klamm_sim::network::{Host as Place, Links, Trouble};
 use klamm_sim::random::Stream;
 use klamm_sim::workload::{Injection, ProcessFault, Stage};
+use klamm_wire::messages::Request;
 
+use crate::process::Pause;
 use crate::state::{Crash, Delivery, Host, Timer};
 
 /// How long a crash may wait for effects that it can interrupt.
@@ -47,6 +49,20 @@ impl Host {
             }
             other => panic!("the host does not implement the fault {other:?}"),
         }
+    }
+
+    /// Begins the pause of [`Process::paused`](crate::Process::paused), if this request triggers it.
+    pub(crate) fn maybe_pause(&mut self, stage: &mut Stage, process: usize, request: &Request) {
+        let slot = &mut self.slots[process];
+        let is_due =
+            |pause: &mut Pause| !stage.is_healed() && pause.from <= stage.now() && (pause.when)(request);
+        let (Some(running), Some(pause)) = (&mut slot.running, slot.process.pause.take_if(is_due)) else {
+            return;
+        };
+        let until = stage.now().after_ms(pause.lasts_ms);
+        running.paused_until = Some(until);
+        stage.trace(process, || format!("pauses for {} ms", pause.lasts_ms));
+        self.set_timer(stage, until, Timer::Resume(process));
     }
 
     /// Replaces the trouble on the links of a process.

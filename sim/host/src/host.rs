@@ -237,7 +237,7 @@ impl Host {
                     Level::Debug => stage.trace_detail(at.process, || event.to_string()),
                     _ => stage.trace(at.process, || event.to_string()),
                 }
-                self.observe(stage, at.process, Observation::Event(&event));
+                self.observe_task(stage, at, Observation::Event(&event));
             }
             Effect::Halt(halt) => self.halt(stage, at, halt),
             _ => unreachable!("tasks pass on no other effect"),

@@ -105,8 +105,9 @@ impl Host {
     }
 
     pub(crate) fn abandon_requests(&mut self, stage: &mut Stage, process: usize, connection: &Connection) {
+        let at = TaskRef { process, task: connection.task };
         for (_, _, request) in &connection.pending {
-            self.observe(stage, process, Observation::Abandoned(request));
+            self.observe_task(stage, at, Observation::Abandoned(request));
         }
     }
 
@@ -149,7 +150,8 @@ impl Host {
                 if request.answered {
                     connection.pending.push_back((request.correlation_id, stage.now(), request.body.clone()));
                 }
-                self.observe(stage, at.process, Observation::Request(&request.body));
+                self.observe_task(stage, at, Observation::Request(&request.body));
+                self.maybe_pause(stage, at.process, &request.body);
                 let header = RequestHeader {
                     api_key: request.body.api_key(),
                     api_version: request.api_version,
@@ -183,7 +185,7 @@ impl Host {
                     let is_stale = stamp.standing != Standing::Leads || stamp.is_loading;
                     let observation =
                         Observation::Response { request: &request, sent, response: &body, is_stale };
-                    self.observe(stage, process, observation);
+                    self.observe_task(stage, at, observation);
                 }
                 ClientInput::Response(node, correlation_id, *body)
             }

@@ -20,6 +20,7 @@ mod log;
 mod model;
 mod process;
 mod record;
+mod session;
 mod simulation;
 mod source;
 mod state;
@@ -31,8 +32,9 @@ pub use klamm_sim::workload::{Bug, CheckCode, Cluster, Draw, Stage, Topic, Workl
 pub use checker::{ASSERTION, Checker, Ending, Observation, Origin};
 pub use host::host;
 pub use kafka::bootstrap_servers;
-pub use log::{LoggedRecord, committed_records};
+pub use log::{LoggedRecord, PartitionLog, committed_records, partition_log};
 pub use model::{External, Model};
 pub use process::{Process, url};
+pub use session::Session;
 pub use simulation::{Failure, Simulation};
 pub use source::Source;

@@ -18,6 +18,8 @@ pub struct LoggedRecord {
     pub partition: i32,
     /// Its offset.
     pub offset: Offset,
+    /// Its timestamp, in milliseconds since the epoch.
+    pub timestamp: i64,
     /// Its key.
     pub key: Option<Bytes>,
     /// Its value.
@@ -33,6 +35,25 @@ impl LoggedRecord {
     }
 }
 
+/// The content of a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PartitionLog {
+    /// Its records by offset, without those of aborted and open transactions.
+    pub records: Vec<LoggedRecord>,
+    /// Whether a transaction has records in it, and no marker yet.
+    pub has_open_transaction: bool,
+}
+
+/// The content of a partition. `None` while the partition, or a complete copy of it, does not exist.
+///
+/// # Panics
+/// If there is no such cluster, or a batch cannot be decoded.
+pub fn partition_log(stage: &Stage, cluster: &str, topic: &str, partition: i32) -> Option<PartitionLog> {
+    let name = TopicPartition { topic: topic.into(), partition };
+    Some(decided(partition, &stage.committed_batches(cluster_number(stage, cluster), &name)?))
+}
+
 /// The committed records of a topic, by partition and offset, without those of aborted and open transactions.
 ///
 /// `None` while the topic, or a complete copy of one of its partitions, does not exist. For a topic that the workload has not
@@ -41,19 +62,19 @@ impl LoggedRecord {
 /// # Panics
 /// If there is no such cluster, or a batch cannot be decoded.
 pub fn committed_records(stage: &Stage, cluster: &str, topic: &str) -> Option<Vec<LoggedRecord>> {
-    let number = stage.clusters().iter().position(|it| *it.name == *cluster);
-    let number = number.unwrap_or_else(|| panic!("the run has no cluster named {cluster}"));
-    let declared = stage.clusters()[number].topics.iter().find(|it| *it.name == *topic);
-    let logs = (0..).map_while(|partition| {
-        stage.committed_batches(number, &TopicPartition { topic: topic.into(), partition })
-    });
-    let logs: Vec<Vec<BatchView>> = logs.collect();
+    let declared =
+        stage.clusters()[cluster_number(stage, cluster)].topics.iter().find(|it| *it.name == *topic);
+    let logs: Vec<_> = (0..).map_while(|partition| partition_log(stage, cluster, topic, partition)).collect();
     let is_complete = logs.len() >= declared.map_or(1, |topic| topic.partitions as usize);
-    is_complete
-        .then(|| (0..).zip(logs).flat_map(|(partition, batches)| decided(partition, &batches)).collect())
+    is_complete.then(|| logs.into_iter().flat_map(|log| log.records).collect())
 }
 
-fn decided(partition: i32, batches: &[BatchView]) -> Vec<LoggedRecord> {
+fn cluster_number(stage: &Stage, cluster: &str) -> usize {
+    let number = stage.clusters().iter().position(|it| *it.name == *cluster);
+    number.unwrap_or_else(|| panic!("the run has no cluster named {cluster}"))
+}
+
+fn decided(partition: i32, batches: &[BatchView]) -> PartitionLog {
     let (mut visible, mut open) = (Vec::new(), BTreeMap::<i64, Vec<LoggedRecord>>::new());
     for batch in batches {
         let records =
@@ -76,11 +97,12 @@ fn decided(partition: i32, batches: &[BatchView]) -> Vec<LoggedRecord> {
         into.extend(records.into_iter().map(|record| LoggedRecord {
             partition,
             offset: batch.base_offset() + i64::from(record.offset_delta),
+            timestamp: batch.timestamp(record.timestamp_delta),
             key: record.key,
             value: record.value,
             headers: record.headers,
         }));
     }
     visible.sort_by_key(|record| record.offset);
-    visible
+    PartitionLog { records: visible, has_open_transaction: !open.is_empty() }
 }

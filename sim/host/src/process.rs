@@ -8,6 +8,7 @@ use klamm_service::{
     Rng, Route, Service, Str, Timestamp,
 };
 use klamm_sim::clock::Time;
+use klamm_wire::messages::Request;
 
 use crate::checker::Origin;
 use crate::model::{External, Model};
@@ -31,10 +32,19 @@ pub struct Process {
     pub(crate) authenticate: Option<Box<Authenticate>>,
     pub(crate) tasks: usize,
     pub(crate) start: Time,
+    pub(crate) pause: Option<Pause>,
     pub(crate) listens: bool,
     pub(crate) has_calls: bool,
     pub(crate) has_faults: bool,
     pub(crate) is_awaited: bool,
+}
+
+/// A pause that a request triggers.
+#[derive(Clone, Copy)]
+pub(crate) struct Pause {
+    pub(crate) from: Time,
+    pub(crate) lasts_ms: u64,
+    pub(crate) when: fn(&Request) -> bool,
 }
 
 impl Process {
@@ -71,6 +81,7 @@ impl Process {
             authenticate: None,
             tasks: 1,
             start: Time::default(),
+            pause: None,
             listens: false,
             has_calls: true,
             has_faults: true,
@@ -100,6 +111,13 @@ impl Process {
     #[must_use]
     pub fn starting_at(self, start: Time) -> Self {
         Self { start, ..self }
+    }
+
+    /// Pauses once, for `lasts_ms`, after the input in which it sends its first Kafka request at or after `from` for which `when`
+    /// holds. That makes a zombie at a moment which random pauses rarely hit. Like any fault, it ends when the faults do.
+    #[must_use]
+    pub fn paused(self, from: Time, lasts_ms: u64, when: fn(&Request) -> bool) -> Self {
+        Self { pause: Some(Pause { from, lasts_ms, when }), ..self }
     }
 
     /// Is never killed, paused or isolated, like a client that records a history. Its connections still fail.

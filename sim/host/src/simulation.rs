@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::{env, fmt, thread};
 
+use klamm_core::config::Config;
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::campaign::{CampaignOptions, Shard, campaign};
 use klamm_sim::checkers::Violation;
 use klamm_sim::faults;
+use klamm_sim::random::Stream;
 use klamm_sim::run::{Options, Outcome, run};
 use klamm_sim::swarm::Size;
 use klamm_sim::trace::Detail;
@@ -35,6 +37,7 @@ type Start = dyn Fn(&mut Stage) -> Box<dyn Activity> + Send + Sync;
 #[derive(Clone)]
 pub struct Simulation {
     start: Arc<Start>,
+    configure: fn(&mut Stream, &mut Config),
     clusters: Vec<Cluster>,
     seeds: u64,
     size: Size,
@@ -49,7 +52,14 @@ impl Simulation {
             host(stage, processes, checker)
         };
         let clusters = vec![Cluster::new(DEFAULT_CLUSTER)];
-        Self { start: Arc::new(start), clusters, seeds: 100, size: Size::Small, without: Vec::new() }
+        Self {
+            start: Arc::new(start),
+            configure: |_, _| {},
+            clusters,
+            seeds: 100,
+            size: Size::Small,
+            without: Vec::new(),
+        }
     }
 
     /// Adds a topic to the default cluster.
@@ -64,6 +74,12 @@ impl Simulation {
     pub fn cluster(mut self, cluster: Cluster) -> Self {
         self.clusters.push(cluster);
         self
+    }
+
+    /// Adjusts the configuration that was drawn for each broker, as [`Workload::configure`] does.
+    #[must_use]
+    pub fn brokers(self, configure: fn(&mut Stream, &mut Config)) -> Self {
+        Self { configure, ..self }
     }
 
     /// Runs the seeds from 1 to `count`.
@@ -158,6 +174,10 @@ impl Workload for Simulation {
 
     fn clusters(&self, _: &mut Draw) -> Vec<Cluster> {
         self.clusters.clone()
+    }
+
+    fn configure(&self, random: &mut Stream, config: &mut Config) {
+        (self.configure)(random, config);
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

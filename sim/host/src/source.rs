@@ -1,5 +1,7 @@
 //! A process that writes numbered records, as the input of other processes.
 
+use std::sync::Arc;
+
 use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
@@ -23,7 +25,9 @@ pub struct Source {
     topic: Str,
     count: u64,
     keys: Option<u64>,
+    records: Option<Arc<[ProducerRecord]>>,
     is_endless: bool,
+    is_paced: bool,
 }
 
 impl Source {
@@ -34,8 +38,21 @@ impl Source {
             topic: topic.into(),
             count: count.into(),
             keys: None,
+            records: None,
             is_endless: false,
+            is_paced: true,
         }
+    }
+
+    /// A source of these records instead of numbers. Their own topics are ignored, and it cannot be endless.
+    pub fn of(topic: impl Into<Str>, records: Arc<[ProducerRecord]>) -> Self {
+        Self { count: records.len() as u64, records: Some(records), ..Self::new(topic, 0) }
+    }
+
+    /// Sends all records at the start of the run.
+    #[must_use]
+    pub fn at_once(self) -> Self {
+        Self { is_paced: false, ..self }
     }
 
     /// Writes to another cluster.
@@ -53,7 +70,7 @@ impl Source {
     /// Continues at the same rate, or at least every 100 ms, until the run ends. The run does not wait for it.
     #[must_use]
     pub fn endless(self) -> Self {
-        Self { is_endless: true, ..self }
+        Self { is_endless: self.records.is_none(), ..self }
     }
 
     /// The process, named `source-TOPIC`.
@@ -66,7 +83,7 @@ impl Source {
             topics.into_iter().find(|topic| topic.name == self.topic).map(|topic| topic.partitions);
         let partitions =
             partitions.unwrap_or_else(|| panic!("cluster {} has no topic {}", self.cluster, self.topic));
-        let gap_ms = stage.faults_end().as_ms() / self.count.max(1);
+        let gap_ms = if self.is_paced { stage.faults_end().as_ms() / self.count.max(1) } else { 0 };
         let (name, is_endless) = (format!("source-{}", self.topic), self.is_endless);
         let gap_ms = if is_endless { gap_ms.clamp(1, 100) } else { gap_ms };
         let process = Process::new(name, move |cx| {
@@ -109,18 +126,27 @@ impl Writer {
         self.source.is_endless || self.sent < self.source.count
     }
 
-    fn send(&mut self, cx: &mut Cx<'_, ()>) {
-        let (number, key) = (self.sent, self.source.keys.map(|keys| self.sent % keys));
+    fn record(&self, number: u64) -> ProducerRecord {
+        if let Some(records) = &self.source.records {
+            return ProducerRecord { topic: self.source.topic.clone(), ..records[number as usize].clone() };
+        }
+        let key = self.source.keys.map(|keys| number % keys);
         let partition =
             i32::try_from(key.unwrap_or(number) % self.partitions).expect("below a partition count");
-        let record = ProducerRecord {
+        ProducerRecord {
             topic: self.source.topic.clone(),
             partition: Some(partition),
             key: key.map(|key| key.to_string().into()),
             value: Some(number.to_string().into()),
             ..ProducerRecord::default()
-        };
-        cx.observe(Event::debug("sent").with("number", number).with("partition", partition));
+        }
+    }
+
+    fn send(&mut self, cx: &mut Cx<'_, ()>) {
+        let (number, record) = (self.sent, self.record(self.sent));
+        cx.observe(
+            Event::debug("sent").with("number", number).with("partition", record.partition.unwrap_or(-1)),
+        );
         self.producer.command(cx, ProducerCommand::Send(RecordId(number), record));
         self.sent += 1;
         self.next_at = cx.now.monotonic.after_ms(cx.rng.below(2 * self.gap_ms + 1).cast_signed());

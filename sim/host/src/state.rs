@@ -226,6 +226,11 @@ impl Host {
         let (checker, origin) = (&mut self.checker, &self.slots[process].origin);
         asserting(stage, "checker", |stage| checker.observe(stage, origin, observation));
     }
+
+    pub(crate) fn observe_task(&mut self, stage: &mut Stage, at: TaskRef, observation: Observation<'_>) {
+        let (checker, origin) = (&mut self.checker, &self.slots[at.process].origin);
+        asserting(stage, "checker", |stage| checker.observe_task(stage, origin, at.task, observation));
+    }
 }
 
 /// Runs code of a checker or a model. A panic is a violation.
