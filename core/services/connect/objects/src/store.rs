@@ -1,0 +1,69 @@
+//! Where objects are stored, and how to authenticate there.
+
+use klamm_common::config::SecretText;
+use klamm_connect_api::remote::Tls;
+use klamm_connect_builtin::calls::Location;
+
+/// A validated description of a bucket. One with an endpoint always has explicit credentials.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StoreConfig {
+    /// The bucket, the container, or the name of the directory.
+    pub bucket: String,
+    /// The HTTP or HTTPS URL of the server, if it is not the provider's own.
+    pub endpoint: Option<String>,
+    /// The settings for HTTPS.
+    pub tls: Tls,
+    /// The kind of store.
+    pub backend: Backend,
+}
+
+/// A kind of store. Without credentials, the worker's environment and the cloud's instance metadata provide them.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Backend {
+    /// Amazon S3, or a server with its API.
+    S3(S3Options),
+    /// Google Cloud Storage, with the JSON key of a service account.
+    Gcs(Option<SecretText>),
+    /// Azure Blob Storage.
+    Azure {
+        /// The storage account.
+        account: String,
+        /// Its access key.
+        key: Option<SecretText>,
+    },
+    /// A directory of the worker.
+    Directory(Location),
+}
+
+/// The settings of an S3 bucket.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct S3Options {
+    /// The region.
+    pub region: String,
+    /// The access key id and the secret access key.
+    pub keys: Option<(SecretText, SecretText)>,
+    /// Whether the bucket is in the path of a URL, instead of its host name.
+    pub is_path_style: bool,
+    /// The server-side encryption that uploads ask for.
+    pub encryption: Option<Encryption>,
+    /// The canned ACL of uploads.
+    pub acl: Option<String>,
+}
+
+/// Server-side encryption in S3.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Encryption {
+    /// With a key that AWS manages.
+    Managed {
+        /// `AES256`, `aws:kms` or `aws:kms:dsse`.
+        algorithm: String,
+        /// The key in KMS.
+        key_id: Option<String>,
+    },
+    /// With the customer's key, in Base64.
+    Customer(SecretText),
+}
