@@ -57,11 +57,17 @@ pub(crate) fn append(location: &Location, bytes: &[u8]) -> Result<(), CallError>
     write().map_err(|error| CallError::Unknown(message(error)))
 }
 
-/// Returns the file and its directory.
-fn open(location: &Location, flags: OFlags) -> io::Result<(File, File)> {
+/// Returns the resolved path, and the allowed directory that contains it.
+pub(crate) fn confine(location: &Location) -> io::Result<(PathBuf, PathBuf)> {
     let path = resolve(Path::new(&location.path))?;
     let mut roots = location.directories.iter().filter_map(|directory| resolve(Path::new(directory)).ok());
     let root = roots.find(|root| path.starts_with(root)).ok_or_else(|| outside(location))?;
+    Ok((path, root))
+}
+
+/// Returns the file and its directory.
+fn open(location: &Location, flags: OFlags) -> io::Result<(File, File)> {
+    let (path, root) = confine(location)?;
     // An allowed path may also be the file itself.
     let root = if root == path { path.parent().unwrap_or(&root) } else { &root };
     let inside = path.strip_prefix(root).map_err(io::Error::other)?;

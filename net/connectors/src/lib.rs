@@ -4,6 +4,7 @@
 
 mod files;
 mod http;
+mod objects;
 mod offsets;
 mod process;
 mod redis;
@@ -13,6 +14,7 @@ mod tls;
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};
 use klamm_connect_builtin::calls::{FileCall, ProcessCall};
+use klamm_connect_objects::calls::ObjectCall;
 use klamm_connect_sinks::calls::{HttpCall, RedisCall};
 use klamm_service::CallError;
 
@@ -28,6 +30,8 @@ pub async fn execute(call: Call) -> Result<Reply, CallError> {
         file(call.clone()).await
     } else if let Some(call) = call.get::<ProcessCall>() {
         process::execute(call).await
+    } else if let Some(call) = call.get::<ObjectCall>() {
+        objects::execute(call).await.map(Reply::new)
     } else if let Some(call) = call.get::<OffsetFileCall>().cloned() {
         blocking(move || offsets::execute(&call)).await
     } else if let Some(call) = call.get::<HttpCall>() {

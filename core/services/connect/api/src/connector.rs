@@ -269,6 +269,11 @@ pub trait SinkTask: Machine {
     /// Asks the task to make all records durable soon: before a commit, a revocation or a stop.
     fn flush(&mut self, cx: &mut Cx<'_>) -> Result<(), Error>;
 
+    /// Whether the commits at `offset.flush.interval.ms` begin with a flush. Otherwise they cover what is durable by then.
+    fn flushes_at_interval(&self) -> bool {
+        true
+    }
+
     /// Reports progress. The worker calls it after each other method, and commits only durable offsets.
     fn progress(&mut self, into: &mut SinkProgress);
 

@@ -11,7 +11,7 @@ pub(crate) const ENTRIES: usize = 1_000;
 
 /// Finds a schema by its identity, and the latest one also by its contents, so a lookup never compares many schemas.
 #[derive(Clone)]
-pub(crate) struct SchemaCache<T> {
+pub struct SchemaCache<T> {
     entries: Vec<(Schema, T)>,
     /// By address. An entry keeps its schema alive, so no other schema can have that address.
     positions: BTreeMap<usize, usize>,
@@ -25,11 +25,11 @@ impl<T> Default for SchemaCache<T> {
 }
 
 impl<T> SchemaCache<T> {
-    pub(crate) fn get(
-        &mut self,
-        schema: &Schema,
-        derive: impl FnOnce() -> Result<T, Error>,
-    ) -> Result<&T, Error> {
+    /// The entry of a schema, which is derived if it is missing.
+    ///
+    /// # Errors
+    /// That of `derive`.
+    pub fn get(&mut self, schema: &Schema, derive: impl FnOnce() -> Result<T, Error>) -> Result<&T, Error> {
         let address = std::ptr::from_ref(schema.kind()).addr();
         if let Some(position) = self.positions.get(&address) {
             self.latest = *position;

@@ -24,6 +24,7 @@ mod tests;
 mod transform;
 mod validation;
 
+pub use cache::SchemaCache;
 pub use chain::Chain;
 pub use converter::{Converters, Encoded, PlainJson};
 pub use failure::{Failure, Stage};

@@ -238,7 +238,13 @@ impl Running {
             return Ok(());
         }
         let at = *self.flush_at.get_or_insert(cx.now.monotonic.after_ms(self.flush_interval_ms));
-        if at <= cx.now.monotonic { self.flush(cx) } else { Ok(()) }
+        if at <= cx.now.monotonic {
+            if self.delivery.task.machine().flushes_at_interval() {
+                return self.flush(cx);
+            }
+            (self.flush_at, self.commit_by) = (None, Some(at));
+        }
+        Ok(())
     }
 
     /// Flushes and commits now, without waiting for the interval.

@@ -32,6 +32,12 @@ impl PlainJson {
         Self(Writer { replaces_null: true, has_numeric_decimals })
     }
 
+    /// Sets whether a null is written as the default value of its schema, which it is at first.
+    #[must_use]
+    pub fn replaces_null(self, replaces_null: bool) -> Self {
+        Self(Writer { replaces_null, ..self.0 })
+    }
+
     /// Appends one value, without a line break.
     ///
     /// # Errors
