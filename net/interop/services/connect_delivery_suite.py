@@ -113,6 +113,24 @@ def _():
     equal([line.split()[-1] for line in skipped], ["1"], "the metric")
 
 
+@check("avro-in-transactions-waits-for-the-registry", limit=120)
+def avro_waits_for_the_registry():
+    url, address = worker(True), f"127.0.0.1:{free_port()}"
+    avro = {"value.converter": "io.confluent.connect.avro.AvroConverter", "value.converter.schema.registry.url": f"http://{address}",
+            "errors.retry.timeout": -1, "errors.retry.delay.max.ms": 200}
+    put(url, "users", {"connector.class": "DatagenConnector", "kafka.topic": "users", "quickstart": "users", "iterations": 50,
+                       "max.interval": 1, "exactly.once.support": "required", **avro})
+    put(url, "archive", {"connector.class": SINK, "topics": "users", "file": os.path.join(WORK, "archive"),
+                         "consumer.override.isolation.level": "read_committed", **avro})
+    until(lambda: owners(url, "users"), "the source runs without its registry")
+    settings = write("registry.properties", {"kafkastore.topic.replication.factor": 1})
+    with Server("registry", "serve", "-b", bootstrap(), "--listen", address, "--config", settings):
+        until(lambda: owners(url, "archive") and len(read("archive")) >= 50, "all records are archived")
+    equal([line[:7] for line in read("archive")], ["Struct{"] * 50, "lines")
+    for name in ("users", "archive"):
+        request("DELETE", f"{url}/connectors/{name}", status=204)
+
+
 @check("standalone-continues-from-its-file")
 def _():
     settings = write("standalone.properties", {**properties(bootstrap()), "offset.storage.file.filename": os.path.join(WORK, "offsets")})

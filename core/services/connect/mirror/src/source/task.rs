@@ -32,7 +32,7 @@ use crate::runs::{Incarnation, Recorder, RunRecord};
 const POLL_RECORDS: u32 = 2_000;
 const POLL_TIMEOUT_MS: u32 = 60_000;
 /// The default of `fetch.max.bytes`. The consumer reads about as much ahead.
-const FETCH_BYTES: i32 = 8 << 20;
+const FETCH_BYTES: i32 = 4 << 20;
 /// Bounds what one fetch of a partition that compresses very well is decoded to.
 const DECOMPRESSED_BYTES: usize = 16 << 20;
 
