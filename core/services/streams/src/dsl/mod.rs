@@ -18,7 +18,7 @@ mod table;
 mod table_join;
 mod table_source;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod view;
 
 pub(crate) use aggregation::{Add, Aggregation, Fold, aggregating, counting, reducing};

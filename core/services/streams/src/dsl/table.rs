@@ -114,6 +114,14 @@ impl<K: Data, V: Data> KTable<K, V> {
         (self.view.getter)(graph)
     }
 
+    /// [`Self::getter`] for a join that this table also triggers. A cache would let the join read updates that it has not
+    /// received, and may never receive, so the stores get none.
+    pub(super) fn uncached_getter(&self, graph: &mut Graph) -> Getter<K, V> {
+        let getter = self.getter(graph);
+        getter.stores.iter().for_each(|store| graph.store_mut(*store).cached = false);
+        getter
+    }
+
     /// Has the table set `Change::old`, and returns whether it does. It always does if it `may_add_store`.
     pub(crate) fn enable_old_values(&self, graph: &mut Graph, may_add_store: bool) -> bool {
         let sends = graph.node(self.base.node).sends_old_values

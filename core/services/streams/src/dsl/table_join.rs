@@ -1,5 +1,6 @@
 //! Joins of two tables by their keys.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Getter, KTable, Materialized, TypedStore, View, pass_through};
@@ -116,7 +117,7 @@ impl<K: Data, V: Data> KTable<K, V> {
         kind: Kind,
         joiner: Joiner<V, VO, VR>,
     ) -> ([NodeId; 2], Getter<K, VR>) {
-        let (these, others) = (self.getter(graph), other.getter(graph));
+        let (these, others) = (self.uncached_getter(graph), other.uncached_getter(graph));
         let (straight, reverse) = (joiner.clone(), joiner.clone());
         let reversed: Joiner<VO, V, VR> = Arc::new(move |other, this| reverse(this, other));
         let given = self.base.next_name.as_ref();
@@ -200,7 +201,8 @@ fn joined_rows<K: Data, V: Data, VO: Data, VR: Data>(
     others: Getter<K, VO>,
     joiner: Joiner<V, VO, VR>,
 ) -> Getter<K, VR> {
-    Getter::new([&these.stores[..], &others.stores].concat(), false, move |cx, key, _| {
+    let stores: BTreeSet<_> = these.stores.iter().chain(&others.stores).copied().collect();
+    Getter::new(stores.into_iter().collect(), false, move |cx, key, _| {
         let (this, other) = (these.get(cx, key, None)?, others.get(cx, key, None)?);
         let timestamp = this.as_ref().map(|row| row.timestamp).max(other.as_ref().map(|row| row.timestamp));
         let value = joiner(this.as_ref().map(|row| &row.value), other.as_ref().map(|row| &row.value));

@@ -9,6 +9,8 @@ mod punctuation;
 mod scratch;
 mod source;
 mod task;
+#[cfg(test)]
+mod tests;
 
 pub use config::{ErrorHandler, Failure, Response, TaskConfig};
 pub(crate) use context::Context;

@@ -5,6 +5,8 @@ mod graph;
 mod groups;
 mod plan;
 mod svg;
+#[cfg(test)]
+mod tests;
 mod validate;
 
 use std::fmt;

@@ -71,9 +71,10 @@ impl Item<'_> {
         let mut svg = format!(
             "<rect class=\"{class}\" x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{height}\" rx=\"{radius}\"/>\n"
         );
+        let first_line = top + (height - self.lines.len() * LINE) / 2;
         for (index, line) in self.lines.iter().enumerate() {
             let (baseline, class) =
-                (top + PADDING + (index + 1) * LINE - 4, if index > 0 { " class=\"store\"" } else { "" });
+                (first_line + (index + 1) * LINE - 4, if index > 0 { " class=\"store\"" } else { "" });
             svg += &format!("<text{class} x=\"{center}\" y=\"{baseline}\">{}</text>\n", label(index, line));
         }
         svg

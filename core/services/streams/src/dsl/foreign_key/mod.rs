@@ -98,7 +98,7 @@ impl<K: Data, V: Data> KTable<K, V> {
         let responders = self.add_responders(graph, other, &join, subscriptions);
         let responses = self.add_responses(graph, other, &responders);
 
-        let rows = self.getter(graph);
+        let rows = self.uncached_getter(graph);
         let name = self.part_name(
             graph,
             "-subscription-response-resolver",
@@ -148,7 +148,7 @@ impl<K: Data, V: Data> KTable<K, V> {
         let name = self.part_name(graph, "-subscription-receive", PROCESSOR);
         let receiver = graph.add(name, &[subscriptions], join.receiver(store));
         graph.connect(receiver, &[store]);
-        let rows = other.getter(graph);
+        let rows = other.uncached_getter(graph);
         let name = self.part_name(graph, "-subscription-join-foreign", PROCESSOR);
         let responder = graph.add(name, &[receiver], join.responder(rows.clone()));
         graph.connect(responder, &rows.stores);
