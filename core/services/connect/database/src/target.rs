@@ -232,7 +232,9 @@ fn tls_mode(name: &str) -> Result<TlsMode, &'static str> {
         "verify-ca" => TlsMode::VerifyCa,
         "verify-full" | "verify-identity" => TlsMode::VerifyFull,
         _ => {
-            return Err("must be disable, prefer, require, verify-ca or verify-full, or MySQL's name for one");
+            return Err(
+                "must be disable, prefer, require, verify-ca or verify-full, or MySQL's name for one",
+            );
         }
     })
 }
