@@ -8,12 +8,14 @@ mod objects;
 mod offsets;
 mod process;
 mod redis;
+mod sql;
 mod streams;
 mod tls;
 
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};
 use klamm_connect_builtin::calls::{FileCall, ProcessCall};
+use klamm_connect_database::SqlCall;
 use klamm_connect_objects::calls::ObjectCall;
 use klamm_connect_sinks::calls::{HttpCall, RedisCall};
 use klamm_service::CallError;
@@ -32,6 +34,8 @@ pub async fn execute(call: Call) -> Result<Reply, CallError> {
         process::execute(call).await
     } else if let Some(call) = call.get::<ObjectCall>() {
         objects::execute(call).await.map(Reply::new)
+    } else if let Some(call) = call.get::<SqlCall>() {
+        sql::execute(call).await
     } else if let Some(call) = call.get::<OffsetFileCall>().cloned() {
         blocking(move || offsets::execute(&call)).await
     } else if let Some(call) = call.get::<HttpCall>() {
