@@ -21,7 +21,7 @@ use crate::kafka::Cluster;
 use crate::outgoing;
 use crate::server::{self, Phase, Server};
 use crate::settings::{Listener, Settings};
-use crate::task::{Create, Execute, Inbox, Mail, Shared, Task};
+use crate::task::{Create, Execute, Inbox, Mail, Shared, Task, Visit};
 
 /// A host that has not started yet.
 pub struct Builder<S: Service> {
@@ -31,7 +31,10 @@ pub struct Builder<S: Service> {
     allowed: Allowed,
     create: Arc<Create<S>>,
     execute: Arc<Execute<S>>,
+    open_store: Arc<OpenStore>,
 }
+
+type OpenStore = dyn Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync;
 
 impl<S: Service> Builder<S> {
     /// Sets the default cluster.
@@ -72,12 +75,22 @@ impl<S: Service> Builder<S> {
         Self { execute: Arc::new(move |call| Box::pin(execute(call))), ..self }
     }
 
+    /// Opens the store of each task with this function, in place of [`Settings::state_directory`]. It is called on the task's
+    /// thread, with the task's index.
+    #[must_use]
+    pub fn stores(
+        self,
+        open: impl Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync + 'static,
+    ) -> Self {
+        Self { open_store: Arc::new(open), ..self }
+    }
+
     /// Binds the listeners and starts the tasks. The current tokio runtime needs I/O and timers, and must outlive the host.
     ///
     /// # Errors
     /// A setting, a file or an address cannot be used. A store that cannot be opened is reported by [`Host::ready`].
     pub async fn start(self) -> Result<Host, Error> {
-        let Self { name, settings, clusters, allowed, create, execute } = self;
+        let Self { name, settings, clusters, allowed, create, execute, open_store } = self;
         settings.check()?;
         let platform = TokioPlatform::current();
         let authenticator = Authenticator::open(&platform, &settings).await?;
@@ -105,9 +118,9 @@ impl<S: Service> Builder<S> {
             instance.clusters =
                 shared.clusters.iter().map(|(name, it)| (name.clone(), it.config.clone())).collect();
             let (own, create, execute) = (shared.clone(), create.clone(), execute.clone());
-            let directory = settings.state_directory.clone();
+            let open_store = open_store.clone();
             spawn_task(format!("{}-{index}", shared.name), &report, move || {
-                let store = open_store(directory.as_deref(), index)?;
+                let store = open_store(index)?;
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
                 let rng = Rng::new(RandomState::new().hash_one(index));
                 let task = Task::new(own, instance, rng, store, &*create, execute);
@@ -122,7 +135,7 @@ impl<S: Service> Builder<S> {
             tokio::spawn(server.clone().accept(bound, phase.subscribe()));
         }
         let ((stop, stopped), (end, ended)) = (oneshot::channel(), watch::channel(None));
-        let ready = shared.ready.subscribe();
+        let (ready, inboxes) = (shared.ready.subscribe(), shared.inboxes.clone());
         tokio::spawn(async move {
             let result = supervise(&shared, &phase, reports, stopped, settings.shutdown_timeout).await;
             match &result {
@@ -131,7 +144,7 @@ impl<S: Service> Builder<S> {
             }
             end.send_replace(Some(result));
         });
-        Ok(Host { addresses, url, ready, ended, stop: Some(stop) })
+        Ok(Host { addresses, url, inboxes, ready, ended, stop: Some(stop) })
     }
 }
 
@@ -140,6 +153,7 @@ impl<S: Service> Builder<S> {
 pub struct Host {
     addresses: Vec<SocketAddr>,
     url: Option<String>,
+    inboxes: Vec<Inbox>,
     ready: watch::Receiver<Vec<bool>>,
     ended: watch::Receiver<Option<Result<(), Error>>>,
     /// Dropping it starts the shutdown.
@@ -154,6 +168,7 @@ impl Host {
         create: impl Fn(&mut Cx<'_, S::Call>) -> S + Send + Sync + 'static,
     ) -> Builder<S> {
         let refuse = || async { Err(CallError::NotSent("the host has no executor for calls".into())) };
+        let directory = settings.state_directory.clone();
         Builder {
             name: name.into(),
             settings,
@@ -161,6 +176,7 @@ impl Host {
             allowed: Allowed::default(),
             create: Arc::new(create),
             execute: Arc::new(move |_| Box::pin(refuse())),
+            open_store: Arc::new(move |task| open_store(directory.as_deref(), task)),
         }
     }
 
@@ -172,6 +188,11 @@ impl Host {
     /// The URL that the service advertises. `None` without a listener.
     pub fn url(&self) -> Option<&str> {
         self.url.as_deref()
+    }
+
+    /// A handle with which the program calls the service directly.
+    pub fn tasks(&self) -> Tasks {
+        Tasks(self.inboxes.clone())
     }
 
     /// Waits until all tasks are ready. Cancellation-safe.
@@ -203,6 +224,30 @@ impl Host {
     pub async fn shutdown(mut self) -> Result<(), Error> {
         self.stop.take();
         self.ended().await
+    }
+}
+
+/// The tasks of a [`Host`], for a program that embeds it.
+#[derive(Clone, Debug)]
+pub struct Tasks(Vec<Inbox>);
+
+impl Tasks {
+    /// The number of tasks.
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Calls `visit` on a task's thread, between two inputs, and performs its effects. It is dropped without a call if the task
+    /// has halted, does not exist, or is not an `S`.
+    pub fn visit<S: Service>(
+        &self,
+        task: usize,
+        visit: impl FnOnce(&mut S, &mut Cx<'_, S::Call>) + Send + 'static,
+    ) {
+        if let Some(inbox) = self.0.get(task) {
+            let visit: Visit<S> = Box::new(visit);
+            inbox.send(Mail::Visit(Box::new(visit)));
+        }
     }
 }
 

@@ -37,7 +37,7 @@ mod store;
 mod task;
 
 pub use error::Error;
-pub use host::{Builder, Host};
+pub use host::{Builder, Host, Tasks};
 pub use kafka::Cluster;
 pub use settings::{Authentication, Limits, Listener, Settings};
 #[cfg(feature = "store")]

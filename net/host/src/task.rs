@@ -25,6 +25,7 @@ use crate::server::shutting_down;
 
 pub(crate) type Create<S> = dyn Fn(&mut Cx<'_, <S as Service>::Call>) -> S + Send + Sync;
 pub(crate) type Execute<S> = dyn Fn(<S as Service>::Call) -> Running<<S as Service>::Reply> + Send + Sync;
+pub(crate) type Visit<S> = Box<dyn FnOnce(&mut S, &mut Cx<'_, <S as Service>::Call>) + Send>;
 type Running<R> = Pin<Box<dyn Future<Output = Result<R, CallError>> + Send>>;
 
 /// What other threads tell a task.
@@ -38,6 +39,8 @@ pub(crate) enum Mail {
     Defined(ClusterId, Result<Box<Cluster>, ClusterError>),
     Message(usize, Bytes),
     Metrics(oneshot::Sender<Metrics>),
+    /// A [`Visit`].
+    Visit(Box<dyn std::any::Any + Send>),
     /// A shutdown begins. `Stop` is due at this time at the latest.
     Drain(Timestamp),
     /// `Service::route` has panicked on another thread.
@@ -47,7 +50,7 @@ pub(crate) enum Mail {
 }
 
 /// The way to a task. The limits on requests and the windows of bodies bound what waits in it.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct Inbox(pub(crate) mpsc::UnboundedSender<Mail>);
 
 impl Inbox {
@@ -207,6 +210,13 @@ impl<S: Service> Task<S> {
                 let mut metrics = Metrics::default();
                 self.service.metrics(&mut metrics);
                 let _ = reply.send(metrics);
+            }
+            Mail::Visit(visit) => {
+                if let Ok(visit) = visit.downcast::<Visit<S>>() {
+                    let now = self.shared.platform.now();
+                    visit(&mut self.service, &mut self.environment.cx(now, &mut *self.store));
+                    self.perform()?;
+                }
             }
             Mail::Drain(stop_at) => {
                 self.phase = Phase::Draining(stop_at);
