@@ -1,0 +1,212 @@
+//! The producer of a thread, and its transactions.
+
+use std::collections::BTreeMap;
+
+use klamm_client::consumer::CommittedOffset;
+use klamm_client::group::GroupMetadata;
+use klamm_client::producer::{
+    Acks, BatchReport, BorrowedRecord, ExtendedProducer, ProducerAction, ProducerCommand, ProducerConfig,
+    ProducerEvent, ProducerOutcome, RecordId, SendError, TopicHandle,
+};
+use klamm_common::types::{Offset, TopicPartition};
+use klamm_service::{Client, Cx, Now, Str};
+use klamm_streams_core::{Output, OutputRecord, Partitioning};
+
+use crate::interrupt::{Interrupt, Result};
+use crate::shared::Shared;
+use crate::topics::Topics;
+
+/// How many topics are found without a search in the producer.
+const ROUTES_MAX: usize = 32;
+
+/// A step of a commit that has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Flushed,
+    Committed,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sink {
+    pub(crate) producer: Client<ExtendedProducer>,
+    routes: Vec<(Str, TopicHandle)>,
+    /// The offset after the last acknowledged record.
+    ends: BTreeMap<TopicPartition, Offset>,
+    buffer_bytes: usize,
+    is_ready: bool,
+}
+
+impl Sink {
+    /// Under exactly-once, this fences the thread's previous producer and aborts its transaction.
+    pub(crate) fn open<C>(cx: &mut Cx<'_, C>, shared: &Shared) -> Result<Self> {
+        let (template, is_transactional) = (&shared.config.producer, shared.config.is_transactional());
+        let mut producer = Client::open(cx, shared.config.client.clone(), |cluster, rng| {
+            let least_timeout_ms = template.linger_ms.saturating_add(cluster.request_timeout_ms);
+            let config = ProducerConfig {
+                cluster: shared.cluster(cluster, "producer"),
+                transactional_id: is_transactional.then(|| shared.thread_id().into()),
+                acks: Acks::All,
+                enable_idempotence: true,
+                retries: u32::MAX,
+                max_in_flight: template.max_in_flight.clamp(1, 5),
+                delivery_timeout_ms: template.delivery_timeout_ms.max(least_timeout_ms),
+                // The output of a record cannot wait, so the limit applies between records.
+                buffer_memory: usize::MAX / 2,
+                ..template.clone()
+            };
+            ExtendedProducer::new(config, rng)
+        })?;
+        if is_transactional {
+            producer.command(cx, ProducerCommand::InitTransactions.into());
+        }
+        let (routes, ends) = Default::default();
+        Ok(Self { producer, routes, ends, buffer_bytes: template.buffer_memory, is_ready: !is_transactional })
+    }
+
+    /// Whether more records may be processed.
+    pub(crate) fn has_room(&self) -> bool {
+        self.is_ready && self.producer.machine().metrics().buffered_bytes < self.buffer_bytes
+    }
+
+    pub(crate) fn end(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.ends.get(partition).copied()
+    }
+
+    /// Moves the records into the producer's batches.
+    pub(crate) fn send<C>(&mut self, cx: &mut Cx<'_, C>, output: &mut Output, topics: &mut Topics) -> Result {
+        let routes = &mut self.routes;
+        let result =
+            self.producer.with(cx, |producer, now, _| append_all(producer, now, output, routes, topics));
+        output.clear();
+        result
+    }
+
+    /// Ends with [`Progress::Flushed`].
+    pub(crate) fn flush<C>(&mut self, cx: &mut Cx<'_, C>) {
+        self.producer.command(cx, ProducerCommand::Flush.into());
+    }
+
+    /// Commits the transaction. Ends with [`Progress::Committed`], when the next one has begun.
+    pub(crate) fn commit<C>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        member: GroupMetadata,
+        offsets: &BTreeMap<TopicPartition, CommittedOffset>,
+    ) {
+        let positions =
+            offsets.iter().map(|(name, it)| (name.clone(), (it.offset, it.leader_epoch))).collect();
+        let metadata = offsets.iter().map(|(name, it)| (name.clone(), it.metadata.clone())).collect();
+        self.producer.command(cx, ProducerAction::SendOffsets(member.with_offsets(positions), metadata));
+        self.producer.command(cx, ProducerCommand::EndTransaction { commits: true }.into());
+    }
+
+    /// Takes the producer's outcomes, up to the end of a step.
+    pub(crate) fn progress<C>(&mut self, cx: &mut Cx<'_, C>) -> Result<Option<Progress>> {
+        while let Some(event) = self.producer.outcome() {
+            let outcome = match event {
+                ProducerEvent::Outcome(outcome) => outcome,
+                ProducerEvent::Batch(report) => {
+                    self.on_batch(report)?;
+                    continue;
+                }
+                _ => continue,
+            };
+            match outcome {
+                ProducerOutcome::Flushed => return Ok(Some(Progress::Flushed)),
+                ProducerOutcome::Initialized => self.begin(cx),
+                ProducerOutcome::TransactionEnded { committed: true } => {
+                    self.begin(cx);
+                    return Ok(Some(Progress::Committed));
+                }
+                ProducerOutcome::TransactionEnded { committed: false } => {
+                    return Err(Interrupt::Rejoin("the transaction was aborted".into()));
+                }
+                ProducerOutcome::TransactionFailed { error, .. } => {
+                    return Err(Interrupt::of_code(error, format!("the transaction failed: {error}")));
+                }
+                _ => {}
+            }
+        }
+        Ok(None)
+    }
+
+    /// No request is sent before the first record or offset.
+    fn begin<C>(&mut self, cx: &mut Cx<'_, C>) {
+        self.producer.command(cx, ProducerCommand::BeginTransaction.into());
+        self.is_ready = true;
+    }
+
+    fn on_batch(&mut self, report: BatchReport) -> Result {
+        let written = match report.result {
+            Ok(written) => written,
+            // The outcome of the transaction has the cause.
+            Err(error) if error.reason == SendError::TransactionFailed => return Ok(()),
+            Err(error) => return Err(cannot_write(&report.topic, error.reason)),
+        };
+        if let (Some(partition), Some(base_offset)) = (report.partition, written.base_offset) {
+            let end = self.ends.entry(TopicPartition { topic: report.topic, partition }).or_default();
+            *end = (base_offset + report.records.len() as i64).max(*end);
+        }
+        Ok(())
+    }
+}
+
+fn append_all(
+    producer: &mut ExtendedProducer,
+    now: Now,
+    output: &Output,
+    routes: &mut Vec<(Str, TopicHandle)>,
+    topics: &mut Topics,
+) -> Result {
+    for record in output.iter() {
+        let topic = route(producer, routes, record.topic);
+        let mut borrowed = BorrowedRecord::new(record.key, record.value);
+        (borrowed.timestamp_ms, borrowed.headers) = (Some(record.timestamp), record.headers);
+        borrowed.partition = partition(&record, topics)?;
+        producer
+            .append(now, topic, RecordId(0), &borrowed)
+            .map_err(|error| cannot_write(record.topic, error))?;
+    }
+    Ok(())
+}
+
+fn route(producer: &mut ExtendedProducer, routes: &mut Vec<(Str, TopicHandle)>, topic: &Str) -> TopicHandle {
+    if let Some((_, handle)) = routes.iter().find(|(known, _)| Str::ptr_eq(known, topic)) {
+        return *handle;
+    }
+    if routes.len() == ROUTES_MAX {
+        routes.clear();
+    }
+    let handle = producer.topic(topic);
+    routes.push((topic.clone(), handle));
+    handle
+}
+
+/// `None` leaves the choice to the producer.
+fn partition(record: &OutputRecord<'_>, topics: &mut Topics) -> Result<Option<i32>> {
+    match record.partitioning {
+        Partitioning::Default => Ok(None),
+        Partitioning::Fixed(partition) => Ok(Some(partition)),
+        _ => match topics.count(record.topic) {
+            0 => {
+                topics.add(record.topic);
+                Err(Interrupt::Rejoin(format!(
+                    "the partitions of the topic {} are not known yet",
+                    record.topic
+                )))
+            }
+            count => Ok(record.partition(count)),
+        },
+    }
+}
+
+fn cannot_write(topic: &str, error: SendError) -> Interrupt {
+    let reason = format!("cannot write to the topic {topic}: {error}");
+    match error {
+        SendError::RecordTooLarge | SendError::NoSuchPartition | SendError::Unsupported(_) => {
+            Interrupt::Fatal(reason)
+        }
+        SendError::Refused(code) | SendError::NoMetadata(code) => Interrupt::of_code(code, reason),
+        _ => Interrupt::Rejoin(reason),
+    }
+}
