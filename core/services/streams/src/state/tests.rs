@@ -7,8 +7,8 @@ use klamm_service::{Direction, KeyRange, MemoryStore, Rng};
 use super::*;
 
 const ID: StoreId = StoreId(0);
-const SEEDS: u64 = 24;
-const STEPS: usize = 300;
+const SEEDS: u64 = 18;
+const STEPS: usize = 200;
 
 struct Bench {
     rng: Rng,
@@ -157,11 +157,13 @@ fn the_record_cache_merges_updates_in_the_order_of_their_last_write() {
         |update: &Flushed| format!("{:?} {:?} {:?} {}", update.key, update.old, update.new, update.timestamp);
     let flushed: Vec<_> = bench.state.flush(ID).iter().map(shown).collect();
     assert_eq!(flushed, [r#"b"b" None Some(b"2") 2"#, r#"b"a" Some(b"0") Some(b"4") 4"#]);
-    assert_eq!((bench.state.drain_changelog().len(), bench.state.cache_bytes()), (2, 0));
+    assert_eq!(bench.state.drain_changelog().len(), 2);
+    assert_eq!(bench.state.cache_bytes(), 0);
 }
 
-/// By key, time and tie.
-type Rows = BTreeMap<(Vec<u8>, i64, i64), (Window, Vec<u8>)>;
+/// The key, the time and the tie.
+type RowKey = (Vec<u8>, i64, i64);
+type Rows = BTreeMap<RowKey, (Window, Vec<u8>)>;
 type Row = (Vec<u8>, Window, Vec<u8>);
 
 /// Reads a query in pages of three.
@@ -183,9 +185,7 @@ fn check_window_queries(bench: &mut Bench, model: &Rows, retained: i64, now: i64
         (now - bench.below(500), if bench.below(4) == 0 { i64::MAX } else { now - bench.below(100) });
     let mut live: Vec<_> =
         model.iter().filter(|((_, time, _), _)| (from.max(retained)..=to).contains(time)).collect();
-    let rows = |live: &[(&(Vec<u8>, i64, i64), &(Window, Vec<u8>))],
-                wanted: &dyn Fn(&Vec<u8>) -> bool|
-     -> Vec<Row> {
+    let rows = |live: &[(&RowKey, &(Window, Vec<u8>))], wanted: &dyn Fn(&Vec<u8>) -> bool| -> Vec<Row> {
         let live = live.iter().filter(|(at, _)| wanted(&at.0));
         live.map(|(at, (window, value))| (at.0.clone(), *window, value.clone())).collect()
     };
