@@ -25,7 +25,6 @@
 //! A runtime asks the topology for its [`Plan`], and drives one [`Task`] for each partition of each [`Subtopology`].
 
 #![forbid(unsafe_code)]
-#![allow(dead_code, unused_imports, reason = "parts of the engine serve only the windowed operators")]
 
 mod dsl;
 mod engine;
@@ -38,6 +37,7 @@ mod serdes;
 pub mod state;
 mod testing;
 mod topology;
+mod windows;
 
 pub use dsl::{
     BranchedKStream, CogroupedKStream, Consumed, GlobalKTable, Grouped, Joined, KGroupedStream,
@@ -59,4 +59,8 @@ pub use serdes::{Codec, Requirement, Serde, SerdeContext, SerdeError};
 pub use testing::{BytesRecord, TestConfig, TestTopic, TopologyTestDriver};
 pub use topology::{
     AutoOffsetReset, InputTopic, InternalTopic, Plan, SerdeRequirement, StoreInfo, Subtopology, Topology,
+};
+pub use windows::{
+    BufferConfig, EmitStrategy, FixedSizeWindows, JoinWindows, SessionWindows, SlidingWindows, StreamJoined,
+    Suppressed, TimeWindows, Window, Windowed, WindowedCogroupedKStream, WindowedKStream, Windows,
 };

@@ -140,11 +140,6 @@ impl<'a> Context<'a> {
         self.plan
     }
 
-    /// The settings of this task.
-    pub(crate) fn config(&self) -> &TaskConfig {
-        &self.shared.config
-    }
-
     /// Whether a bug is injected.
     pub(crate) fn has_flaw(&self, flaw: OperatorFlaw) -> bool {
         flaw.is_on(self.shared.config.flaw)
