@@ -2,11 +2,17 @@
 
 #![forbid(unsafe_code)]
 
+#[allow(dead_code, unused_imports)]
+mod debezium;
+pub mod postgres;
+#[cfg(test)]
+mod testing;
+
 use std::sync::Arc;
 
 use klamm_connect_api::ConnectorClass;
 
 /// The connector classes of this crate.
 pub fn classes() -> Vec<Arc<dyn ConnectorClass>> {
-    Vec::new()
+    vec![Arc::new(postgres::PostgresConnector::default())]
 }

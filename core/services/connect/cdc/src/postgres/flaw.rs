@@ -1,0 +1,25 @@
+//! Injected bugs of the connector, with which the simulator shows that its checks detect them.
+//!
+//! Each is one guarded line, and has an effect only in a build with the Cargo feature `flaws`.
+
+/// An injected bug of the connector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Flaw {
+    /// The slot is confirmed up to records whose offsets are not committed.
+    ConfirmsUncommitted,
+    /// The offsets of a running snapshot say that it is complete.
+    SnapshotCompletesEarly,
+    /// After a snapshot with an existing slot, streaming starts at the end of the log instead of at the slot.
+    StreamsFromLogEnd,
+    /// A task that resumes inside a transaction skips the rest of it.
+    SkipsRestOfTransaction,
+    /// A slot that no longer exists is created again, without a snapshot.
+    RecreatesLostSlot,
+}
+
+impl Flaw {
+    pub(super) fn is_on(self, injected: Option<Self>) -> bool {
+        cfg!(feature = "flaws") && injected == Some(self)
+    }
+}
