@@ -8,6 +8,7 @@ mod objects;
 mod offsets;
 mod process;
 mod redis;
+mod replication;
 mod sql;
 mod streams;
 mod tls;
@@ -15,6 +16,7 @@ mod tls;
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};
 use klamm_connect_builtin::calls::{FileCall, ProcessCall};
+use klamm_connect_cdc::postgres::replication::ReplicationCall;
 use klamm_connect_database::SqlCall;
 use klamm_connect_objects::calls::ObjectCall;
 use klamm_connect_sinks::calls::{HttpCall, RedisCall};
@@ -42,6 +44,8 @@ pub async fn execute(call: Call) -> Result<Reply, CallError> {
         http::execute(call).await
     } else if let Some(call) = call.get::<RedisCall>() {
         redis::execute(call).await
+    } else if let Some(call) = call.get::<ReplicationCall>() {
+        replication::execute(call).await
     } else {
         Err(unsupported())
     }

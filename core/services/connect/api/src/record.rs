@@ -74,12 +74,20 @@ pub struct SourceRecord {
     pub partition: Arc<Position>,
     /// The source offset from which the task continues after this record. An empty one is not stored.
     pub offset: Position,
+    /// Whether only the offset is committed, and no record is written.
+    pub is_offset_only: bool,
 }
 
 impl SourceRecord {
     /// A record with its position in the source.
     pub fn new(record: Record, partition: Arc<Position>, offset: Position) -> Self {
-        Self { record, partition, offset }
+        Self { record, partition, offset, is_offset_only: false }
+    }
+
+    /// Progress in the source that has produced no record. The task is told of it as of a record that was filtered.
+    pub fn offset_only(partition: Arc<Position>, offset: Position) -> Self {
+        let record = Record::new(Str::default(), Data::default(), Data::default());
+        Self { record, partition, offset, is_offset_only: true }
     }
 }
 

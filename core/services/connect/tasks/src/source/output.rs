@@ -130,7 +130,7 @@ impl Output {
         assert!(self.is_drained(), "a task is polled before its last records are sent");
         let mut records = Vec::from(std::mem::take(&mut self.polled));
         poll(&mut records)?;
-        self.polled_count += records.len() as u64;
+        self.polled_count += records.iter().filter(|it| !it.is_offset_only).count() as u64;
         self.polled = records.into();
         Ok(!self.polled.is_empty())
     }
@@ -263,6 +263,10 @@ impl Output {
 
     /// `None` if the record has been filtered out or skipped.
     fn transform(&mut self, cx: &mut Cx<'_>, source: SourceRecord) -> Result<Option<SourceRecord>, Error> {
+        if source.is_offset_only {
+            self.ledger.push(source.partition, source.offset, Fate::Skipped);
+            return Ok(None);
+        }
         if self.chain.is_empty() {
             return Ok(Some(source));
         }
