@@ -8,6 +8,8 @@ mod grace;
 mod grouped;
 mod join;
 mod join_side;
+#[cfg(test)]
+mod manual;
 mod session;
 mod sliding;
 mod suppress;
