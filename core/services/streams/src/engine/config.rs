@@ -41,7 +41,7 @@ impl Default for TaskConfig {
     }
 }
 
-/// What an [`ErrorHandler`] is told.
+/// The argument of an [`ErrorHandler`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Failure<'a> {

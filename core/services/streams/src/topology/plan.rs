@@ -101,7 +101,7 @@ pub struct StoreInfo {
     pub changelog: Option<InternalTopic>,
     /// Differs if existing state would be misread: the kind of store and the size of its windows.
     pub fingerprint: String,
-    /// The topic that its serdes are told, which is that of the changelog even if there is none.
+    /// The topic in the context of its serdes: the name of the changelog, even if there is none.
     pub topic: Str,
     pub(crate) reference: StoreRef,
     serdes: Option<Arc<dyn Any + Send + Sync>>,
