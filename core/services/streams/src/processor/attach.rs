@@ -4,9 +4,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use super::{Processor, ProcessorContext, StoreBuilder, Stores};
-use crate::dsl::{
-    Consumed, KStream, KTable, Materialized, Serdes, StreamsBuilder, TypedStore, add_table_source,
-};
+use crate::dsl::{Consumed, KStream, KTable, Materialized, Serdes, StreamsBuilder, add_table_source};
 use crate::engine::{Context, Operator, Schedule};
 use crate::error::Result;
 use crate::record::{Data, Record};
@@ -15,7 +13,7 @@ use crate::topology::{Graph, NodeId};
 impl StreamsBuilder {
     /// Declares a store. Processors that are added later can name it.
     pub fn add_state_store<K: Data, V: Data>(&self, store: StoreBuilder<K, V>) -> &Self {
-        TypedStore::new(&mut self.graph(), &store.options, "", store.kind);
+        store.declare(&mut self.graph());
         self
     }
 
@@ -30,7 +28,7 @@ impl StreamsBuilder {
     ) -> &Self {
         let graph = &mut *self.graph();
         let options = store.options.with_logging_disabled().with_caching_disabled();
-        let store = TypedStore::new(graph, &options, "", store.kind).store;
+        let store = StoreBuilder { options, ..store }.declare(graph);
         let (source, name) = add_table_source(graph, topic, &consumed, true);
         let node = graph.add(name, &[source], Adapter(processor, PhantomData));
         graph.connect(node, &[store]);

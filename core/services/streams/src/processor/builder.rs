@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::dsl::{Materialized, millis};
+use crate::dsl::{Materialized, TypedStore, millis};
 use crate::record::Data;
 use crate::serdes::Serde;
 use crate::state::StoreKind;
+use crate::topology::{Graph, StoreRef};
 
 /// A store for processors. It has a changelog, no cache, and the default serdes of its types.
 #[derive(Clone, Debug)]
@@ -62,6 +63,17 @@ impl<K: Data, V: Data> StoreBuilder<K, V> {
     /// Overrides a setting of the changelog topic.
     pub fn with_changelog_config(self, key: &str, value: &str) -> Self {
         Self { options: self.options.with_changelog_config(key, value), ..self }
+    }
+
+    pub(super) fn declare(&self, graph: &mut Graph) -> StoreRef {
+        let store = TypedStore::new(graph, &self.options, "", self.kind).store;
+        if let StoreKind::Window { size, retention, .. } = self.kind
+            && retention < size
+        {
+            let name = &graph.store(store).name;
+            graph.problem(format!("the retention of store {name} is shorter than its windows"));
+        }
+        store
     }
 
     fn new(name: &str, kind: StoreKind) -> Self {

@@ -140,6 +140,10 @@ fn window_session_and_versioned_stores_are_read_by_time() -> Result<()> {
 
 #[test]
 fn a_wrong_store_is_an_error_that_says_why() {
+    let error =
+        with_store(StoreBuilder::window("s", Duration::ZERO, Duration::MAX, false)).build().unwrap_err();
+    assert_eq!(error.problems(), ["the retention of store s is shorter than its windows"]);
+
     let mut run = Run::new(&with_store(StoreBuilder::key_value("s")));
     let error = run.0.stores().unwrap().key_value::<String, i64>("s").unwrap_err();
     assert_eq!(
