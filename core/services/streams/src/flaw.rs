@@ -15,10 +15,13 @@ pub enum OperatorFlaw {
     DuplicateSequenceReset,
     /// A windowed operator forgets its stream time in a restart (KAFKA-7994, KAFKA-9368).
     StreamTimeForgotten,
+    /// Without a cache, the first update of an aggregate has the initial value as its old value, which a later regrouping
+    /// subtracts although it was never added. Kafka Streams 4.3 does this, so the comparison with it injects this bug.
+    InitialValueSentAsOld,
 }
 
 impl OperatorFlaw {
-    /// All of them.
+    /// Those that campaigns must find.
     pub const ALL: &[Self] = &[
         Self::UnchangedUpdateDropped,
         Self::StaleResponseAccepted,
@@ -36,6 +39,7 @@ impl OperatorFlaw {
             Self::StaleResponseAccepted => "stale-response-accepted",
             Self::DuplicateSequenceReset => "join-sequence-reset",
             Self::StreamTimeForgotten => "stream-time-forgotten",
+            Self::InitialValueSentAsOld => "initial-value-sent-as-old",
         }
     }
 
@@ -51,6 +55,7 @@ impl OperatorFlaw {
             Self::DuplicateSequenceReset => {
                 "After a restart, a join store overwrites a record with the same key and timestamp."
             }
+            Self::InitialValueSentAsOld => "A new aggregate reports its initial value as its old value.",
             Self::StreamTimeForgotten => {
                 "After a restart, a windowed operator reopens closed windows (KAFKA-7994, KAFKA-9368)."
             }

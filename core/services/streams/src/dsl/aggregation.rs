@@ -7,7 +7,11 @@ use dyn_clone::DynClone;
 use super::TypedStore;
 use crate::engine::{Context, Operator, Schedule};
 use crate::error::Result;
+use crate::flaw::OperatorFlaw;
 use crate::record::{Data, Record};
+
+/// Creates the first aggregate of a key.
+pub(crate) type Initializer<VA> = Arc<dyn Fn() -> VA + Send + Sync>;
 
 /// Adds a value to an aggregate, which is `None` if there is none yet. `None` as the result deletes the aggregate.
 pub(crate) type Fold<K, V, VA> = Arc<dyn Fn(&K, Option<&V>, Option<VA>) -> Option<VA> + Send + Sync>;
@@ -72,14 +76,21 @@ impl<K: Data, V: Data, VA: Data> Operator for Aggregate<K, V, VA> {
 }
 
 /// The aggregation without windows.
-impl<K: Data, VA: Data> Aggregation<K, VA> for TypedStore<K, VA> {
+#[derive(Clone)]
+pub(super) struct Unwindowed<K, VA> {
+    pub(super) store: TypedStore<K, VA>,
+    /// Only an injected bug uses it; the fold has its own.
+    pub(super) initializer: Option<Initializer<VA>>,
+}
+
+impl<K: Data, VA: Data> Aggregation<K, VA> for Unwindowed<K, VA> {
     fn init(&mut self, cx: &mut Context<'_>) -> Result<()> {
-        Self::init(self, cx);
+        self.store.init(cx);
         Ok(())
     }
 
     fn advance(&mut self, cx: &mut Context<'_>) -> Result<()> {
-        self.expire(cx)
+        self.store.expire(cx)
     }
 
     fn process(&mut self, cx: &mut Context<'_>, record: Record<K, ()>, add: Add<'_, K, VA>) -> Result<()> {
@@ -87,21 +98,24 @@ impl<K: Data, VA: Data> Aggregation<K, VA> for TypedStore<K, VA> {
             cx.drop_record();
             return Ok(());
         }
-        self.fold(cx, record, add)
+        let initializer =
+            self.initializer.as_ref().filter(|_| cx.has_flaw(OperatorFlaw::InitialValueSentAsOld));
+        self.store.fold(cx, record, add, initializer.map(|initializer| initializer()))
     }
 
     fn flush(&mut self, cx: &mut Context<'_>) -> Result<()> {
-        Self::flush(self, cx)
+        self.store.flush(cx)
     }
 }
 
 impl<K: Data, VA: Data> TypedStore<K, VA> {
-    /// Updates the aggregate of the record's key. Its timestamp never decreases.
+    /// Updates the aggregate of the record's key, whose timestamp never decreases. `absent` is the old value of a new key.
     pub(super) fn fold(
         &self,
         cx: &mut Context<'_>,
         record: Record<K, ()>,
         add: Add<'_, K, VA>,
+        absent: Option<VA>,
     ) -> Result<()> {
         let Some(key) = &record.key else { return Ok(()) };
         let bytes = self.write_key(cx, key)?;
@@ -109,7 +123,7 @@ impl<K: Data, VA: Data> TypedStore<K, VA> {
             Some(old) => (Some(old.value), old.timestamp.max(record.timestamp)),
             None => (None, record.timestamp),
         };
-        let old = if self.needs_old_value(cx) { aggregate.clone() } else { None };
+        let old = if self.needs_old_value(cx) { aggregate.clone().or(absent) } else { None };
         let new = add(key, aggregate);
         self.update(cx, &bytes, record.with_value(new).with_timestamp(timestamp), old)
     }

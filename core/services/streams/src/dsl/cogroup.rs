@@ -6,16 +6,13 @@ use std::sync::Arc;
 
 use klamm_wire::Str;
 
-use super::aggregation::Aggregate;
+use super::aggregation::{Aggregate, Initializer, Unwindowed};
 use super::stream::pass_through;
 use super::{
     Aggregation, Base, Getter, KGroupedStream, KTable, Materialized, Serdes, TypedStore, View, aggregating,
 };
 use crate::record::{Change, Data};
 use crate::topology::{Graph, NodeId, StoreRef};
-
-/// Creates the first aggregate of a key.
-pub(crate) type Initializer<VA> = Arc<dyn Fn() -> VA + Send + Sync>;
 
 type Aggregator<K, V, VA> = Arc<dyn Fn(&K, &V, VA) -> Option<VA> + Send + Sync>;
 
@@ -108,7 +105,9 @@ impl<K: Data, VA: Data> CogroupedKStream<K, VA> {
         let graph = &mut *self.base.graph();
         let store = TypedStore::key_value(graph, &materialized, Self::PREFIX);
         let getter = store.getter(graph);
-        self.add_aggregation(graph, Arc::new(initializer), Box::new(store), getter, materialized.serdes)
+        let initializer: Initializer<VA> = Arc::new(initializer);
+        let aggregation = Unwindowed { store, initializer: Some(initializer.clone()) };
+        self.add_aggregation(graph, initializer, Box::new(aggregation), getter, materialized.serdes)
     }
 
     /// The prefix of the generated names.

@@ -1,8 +1,10 @@
 //! Grouped streams, and their aggregations without windows.
 
+use std::sync::Arc;
+
 use klamm_wire::Str;
 
-use super::aggregation::Aggregate;
+use super::aggregation::{Aggregate, Initializer, Unwindowed};
 use super::{
     Aggregation, Base, Fold, Grouped, KStream, KTable, Materialized, Serdes, TypedStore, aggregating,
     counting, reducing,
@@ -88,7 +90,7 @@ impl<K: Data, V: Data> KGroupedStream<K, V> {
         reducer: impl Fn(V, &V) -> R + Send + Sync + 'static,
         materialized: Materialized<K, V>,
     ) -> KTable<K, V> {
-        self.fold("KSTREAM-REDUCE-", reducing(reducer), materialized.or_serdes(&self.base().serdes))
+        self.fold("KSTREAM-REDUCE-", reducing(reducer), None, materialized.or_serdes(&self.base().serdes))
     }
 
     /// Aggregates the values of each key. The aggregator returns `VA`, or an `Option<VA>` whose `None` deletes the row.
@@ -107,11 +109,10 @@ impl<K: Data, V: Data> KGroupedStream<K, V> {
         aggregator: impl Fn(&K, &V, VA) -> R + Send + Sync + 'static,
         materialized: Materialized<K, VA>,
     ) -> KTable<K, VA> {
-        self.fold(
-            AGGREGATE,
-            aggregating(initializer, aggregator),
-            materialized.or_serdes(&self.base().serdes.of_key()),
-        )
+        let initializer = Arc::new(initializer);
+        let (initial, materialized) =
+            (initializer.clone(), materialized.or_serdes(&self.base().serdes.of_key()));
+        self.fold(AGGREGATE, aggregating(move || initial(), aggregator), Some(initializer), materialized)
     }
 
     pub(crate) fn base(&self) -> &Base<K, V> {
@@ -142,18 +143,20 @@ impl<K: Data, V: Data> KGroupedStream<K, V> {
 
     fn count_into(&self, materialized: Materialized<K, i64>) -> KTable<K, i64> {
         let inherited = Serdes { key: self.base().serdes.key.clone(), value: Some(Serde::i64()) };
-        self.fold(AGGREGATE, counting(), materialized.or_serdes(&inherited))
+        self.fold(AGGREGATE, counting(), Some(Arc::new(|| 0)), materialized.or_serdes(&inherited))
     }
 
     fn fold<VA: Data>(
         &self,
         prefix: &str,
         fold: Fold<K, V, VA>,
+        initializer: Option<Initializer<VA>>,
         materialized: Materialized<K, VA>,
     ) -> KTable<K, VA> {
         let graph = &mut *self.base().graph();
         let store = TypedStore::key_value(graph, &materialized, prefix);
-        let node = self.add_aggregation(graph, prefix, store.store, fold, Box::new(store.clone()));
+        let aggregation = Unwindowed { store: store.clone(), initializer };
+        let node = self.add_aggregation(graph, prefix, store.store, fold, Box::new(aggregation));
         KTable::stored(graph, self.base().derive(node, materialized.serdes), &store)
     }
 }

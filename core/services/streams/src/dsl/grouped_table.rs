@@ -177,13 +177,14 @@ impl<K: Data, V: Data> KGroupedTable<K, V> {
         let source = self.repartition(graph, &store_name);
         let operator = store.operator(move |store, cx, mut record: Record<K, Change<V>>| {
             let Some(Change { new, old, .. }) = record.value.take() else { return Ok(()) };
-            store.fold(cx, record.with_value(None), &|key, aggregate| {
+            let update = |key: &K, aggregate| {
                 let rest = match (aggregate, &old) {
                     (Some(aggregate), Some(old)) => subtract(key, old, aggregate),
                     (aggregate, _) => aggregate,
                 };
                 if new.is_some() { add(key, new.as_ref(), rest) } else { rest }
-            })
+            };
+            store.fold(cx, record.with_value(None), &update, None)
         });
         let name = self.base.name(graph, prefix);
         let node = graph.add(name, &[source], operator);

@@ -176,7 +176,8 @@ impl<'a> Context<'a> {
         self.shared.marks.get(name).copied()
     }
 
-    /// Sets a value that is committed with the offsets. It must never decrease. Kafka uses the name of the operator's store.
+    /// Sets a value that is committed with the offsets. If those of the inputs differ, the highest is restored.
+    /// Kafka uses the name of the operator's store.
     pub(crate) fn set_mark(&mut self, name: &str, mark: i64) {
         match self.shared.marks.get_mut(name) {
             Some(known) => *known = mark,

@@ -150,3 +150,16 @@ fn an_expired_aggregate_starts_again_and_leaves_its_group() {
         "all=1@1 all=2@2 all=0@12 all=1@20"
     );
 }
+
+/// Java subtracts the initial count of each new key here, and so ends with one key.
+#[test]
+fn a_new_aggregate_has_no_old_value() {
+    let builder = StreamsBuilder::new();
+    let keys = stream(&builder, "in")
+        .group_by_key()
+        .count()
+        .group_by(|_, count| Some(("keys".to_owned(), count)))
+        .count();
+    keys.map_values(|count| count.to_string()).to_stream().to("out");
+    assert_eq!(Run::new(&builder).pipe("in", "a=x b=x a=x").read("out"), "keys=1 keys=2 keys=2");
+}
