@@ -1,7 +1,10 @@
 //! TLS settings for `mysql_async`, which makes its own handshake.
 
-use klamm_common::config::{Store, StorePlace, TlsVersion};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use klamm_common::config::{ConfigError, TlsVersion};
 use klamm_connect_api::remote::{Tls, TlsMode};
+use klamm_net_client::tls::{client_identity, trusted_certificates};
 use klamm_service::CallError;
 use mysql_async::{ClientIdentity, SslOpts};
 
@@ -17,12 +20,19 @@ pub(super) fn options(tls: &Tls) -> Result<Option<SslOpts>, CallError> {
     let mut options = SslOpts::default()
         .with_danger_accept_invalid_certs(matches!(tls.mode, TlsMode::Preferred | TlsMode::Required))
         .with_danger_skip_domain_validation(tls.mode == TlsMode::VerifyCa);
-    if let Some(store) = &settings.truststore {
-        options = options.with_root_certs(vec![pem(tls, store)?.into()]).with_disable_built_in_roots(true);
+    if matches!(tls.mode, TlsMode::VerifyCa | TlsMode::VerifyFull) {
+        let roots = trusted_certificates(&settings).map_err(invalid)?;
+        options = options
+            .with_root_certs(roots.into_iter().map(Into::into).collect())
+            .with_disable_built_in_roots(true);
     }
-    if let Some(store) = &settings.keystore {
-        let text = pem(tls, store)?;
-        options = options.with_client_identity(Some(ClientIdentity::new(text.clone().into(), text.into())));
+    if let Some((chain, key)) = client_identity(&settings).map_err(invalid)? {
+        let chain: String = chain.iter().map(|certificate| pem("CERTIFICATE", certificate)).collect();
+        let key = pem(key_label(&key), &key);
+        options = options.with_client_identity(Some(ClientIdentity::new(
+            chain.into_bytes().into(),
+            key.into_bytes().into(),
+        )));
     }
     Ok(Some(options))
 }
@@ -36,15 +46,23 @@ pub(super) fn name_in_certificate(error: &str) -> Option<String> {
     Some(name.trim_matches('"').replace('*', "any"))
 }
 
-fn pem(tls: &Tls, store: &Store) -> Result<Vec<u8>, CallError> {
-    let bytes = match &store.place {
-        StorePlace::File(path) => crate::tls::read(tls, path)?.to_vec(),
-        StorePlace::Text(text) => text.reveal().as_bytes().to_vec(),
-    };
-    match std::str::from_utf8(&bytes) {
-        Ok(text) if !text.contains("ENCRYPTED") => Ok(bytes),
-        _ => Err(refused("certificates and keys must be PEM files without a password, not JKS or PKCS12")),
+/// Each format is a sequence that starts with a version. The tag after that tells them apart.
+fn key_label(der: &[u8]) -> &'static str {
+    let length_bytes =
+        der.get(1).filter(|first| **first >= 0x80).map_or(0, |first| usize::from(first & 0x7f));
+    match der.get(2 + length_bytes + 3) {
+        Some(0x02) => "RSA PRIVATE KEY",
+        Some(0x04) => "EC PRIVATE KEY",
+        _ => "PRIVATE KEY",
     }
+}
+
+fn pem(label: &str, der: &[u8]) -> String {
+    format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", STANDARD.encode(der))
+}
+
+fn invalid(error: ConfigError) -> CallError {
+    refused(&format!("{} {}", error.key, error.reason))
 }
 
 fn refused(reason: &str) -> CallError {
