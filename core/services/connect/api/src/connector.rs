@@ -106,6 +106,17 @@ pub trait ConnectorClass: Debug + Send + Sync {
         tasks_max: u32,
     ) -> Result<Box<dyn Connector>, Error>;
 
+    /// The same for a connector that needs files itself, such as for TLS. The worker calls this one.
+    fn connector_with_access(
+        &self,
+        cx: &mut Cx<'_>,
+        config: &Config,
+        tasks_max: u32,
+        _access: &Access,
+    ) -> Result<Box<dyn Connector>, Error> {
+        self.connector(cx, config, tasks_max)
+    }
+
     /// Creates a task.
     fn task(&self, cx: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error>;
 }

@@ -35,7 +35,7 @@ impl ConnectorJob {
             additions.extend(topics.map(|(key, value)| (key.clone(), value.clone())));
         }
         Ok(Self {
-            guest: Guest::new(class.connector(cx, config, tasks_max)?),
+            guest: Guest::new(class.connector_with_access(cx, config, tasks_max, &settings.access)?),
             additions,
             tasks_max: values.boolean("tasks.max.enforce").then_some(tasks_max as usize),
             is_stopping: false,
