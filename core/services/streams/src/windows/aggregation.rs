@@ -11,6 +11,7 @@ use super::{EmitStrategy, PAGE, Window, Windowed, Windows};
 use crate::dsl::{Add, Aggregation, Getter, TypedStore};
 use crate::engine::{Context, Schedule, Scratch};
 use crate::error::Result;
+use crate::flaw::OperatorFlaw;
 use crate::record::{Change, Data, Record, ValueAndTimestamp};
 use crate::state::{Stamped, WindowEntry};
 
@@ -134,20 +135,23 @@ impl<K: Data, VA: Data> WindowAggregation<K, VA> {
         self.emit == EmitStrategy::OnWindowUpdate && !state.is_cached(id)
     }
 
-    /// Stores the result of adding the input to `base` in a window of fixed size.
+    /// Stores the result of adding the input to `base` in a window of fixed size. If the window `is_new`, a `base` is the
+    /// aggregate of another one.
     pub(super) fn update(
         &self,
         cx: &mut Context<'_>,
         input: &Input<'_, K, VA>,
         window: Window,
         base: Option<Stamped>,
+        is_new: bool,
     ) -> Result<()> {
         let timestamp = base.as_ref().map_or(input.timestamp, |base| base.timestamp.max(input.timestamp));
         let base = base.map(|base| self.store.read_value(cx, &base.value)).transpose()?;
         let forwards = self.forwards(cx);
-        // Without a cache, Kafka Streams reports the aggregate that a new window starts from as its old value.
+        let has_old = !is_new || cx.has_flaw(OperatorFlaw::InitialValueSentAsOld);
         let initial = || self.functions.initializer.as_ref().map(|initializer| initializer());
-        let old = if forwards && cx.sends_old_values() { base.clone().or_else(initial) } else { None };
+        let old =
+            if has_old && forwards && cx.sends_old_values() { base.clone().or_else(initial) } else { None };
         let new = (input.add)(input.key, base);
         self.write(cx, input, window, new.as_ref(), if new.is_some() { timestamp } else { input.timestamp })?;
         if forwards { input.forward(cx, window, Change::new(new, old), timestamp) } else { Ok(()) }
@@ -176,7 +180,8 @@ impl<K: Data, VA: Data> WindowAggregation<K, VA> {
         for window in hopping_windows(size, advance, input.timestamp) {
             if window.end > self.close_time() {
                 let base = self.store.windows(cx).get(&input.key_bytes, window)?;
-                self.update(cx, input, window, base)?;
+                let is_new = base.is_none();
+                self.update(cx, input, window, base, is_new)?;
             } else {
                 cx.drop_record();
             }

@@ -116,7 +116,8 @@ impl<K: Data, VA: Data> Slide<'_, K, VA> {
             cx.drop_record();
             return Ok(());
         }
+        let is_new = base.is_none_or(|entry| entry.window != window);
         let base = base.map(|entry| Stamped { value: entry.value.clone(), timestamp: entry.timestamp });
-        self.aggregation.update(cx, self.input, window, base)
+        self.aggregation.update(cx, self.input, window, base, is_new)
     }
 }

@@ -157,6 +157,17 @@ fn sliding_windows_end_at_each_record_and_start_after_it() {
 }
 
 #[test]
+fn a_new_window_has_no_old_value_for_a_regrouping_to_subtract() {
+    let mut run = Run::new(|a, _| {
+        let counts =
+            a.group_by_key().windowed_by(SlidingWindows::of_time_difference_with_no_grace(ms(5))).count();
+        let windows = counts.group_by(|key, count| Some((key.key.clone(), count))).count();
+        windows.to_stream().map_values(|count| count.to_string())
+    });
+    assert_eq!(run.pipe("a", "k", "v", 10).pipe("a", "k", "v", 12).table()["k"], "3");
+}
+
+#[test]
 fn sessions_merge_within_the_gap() {
     for seed in 0..SEEDS {
         let (records, table) = count_random(seed, SessionWindows::of_inactivity_gap_and_grace(ms(7), LONG));
