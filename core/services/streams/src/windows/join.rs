@@ -247,6 +247,7 @@ impl<K: Data, V: Data> KStream<K, V> {
             unmatched: unmatched.clone(),
             joiner,
             idleness: Idleness::new(windows.idle_timeout),
+            searched: 0,
         };
         let right_side = JoinSide {
             side: Side::Right,
@@ -257,6 +258,7 @@ impl<K: Data, V: Data> KStream<K, V> {
             unmatched,
             joiner: Arc::new(move |right, left| flipped(left, right)),
             idleness: Idleness::new(None),
+            searched: 0,
         };
         let sides = [
             add_side(graph, names.left, left.node, left_side),

@@ -56,6 +56,8 @@ pub(super) struct JoinSide<K, V, VO, VR> {
     pub(super) unmatched: Option<Unmatched<K>>,
     pub(super) joiner: Joiner<V, VO, VR>,
     pub(super) idleness: Idleness,
+    /// The stream time at which this side has last emitted unmatched records.
+    pub(super) searched: i64,
 }
 
 impl<K: Data, V: Data, VO: Data, VR: Data> Operator for JoinSide<K, V, VO, VR> {
@@ -82,7 +84,7 @@ impl<K: Data, V: Data, VO: Data, VR: Data> Operator for JoinSide<K, V, VO, VR> {
             && time == stream_time
             && unmatched.may_have_closed(cx, self.side)
         {
-            self.emit_closed(cx, unmatched, time, &record.headers)?;
+            self.emit_closed(cx, time, &record.headers)?;
         }
         if self.join_matches(cx, key, &record)? || !self.keeps_unmatched {
             return Ok(());
@@ -100,7 +102,7 @@ impl<K: Data, V: Data, VO: Data, VR: Data> Operator for JoinSide<K, V, VO, VR> {
         let Some(unmatched) = &self.unmatched else { return Ok(()) };
         let Some(time) = self.idleness.stream_time(cx, unmatched.stream_time(cx)) else { return Ok(()) };
         let time = unmatched.advance(cx, time);
-        self.emit_closed(cx, unmatched, time, &[])
+        self.emit_closed(cx, time, &[])
     }
 }
 
@@ -140,14 +142,9 @@ impl<K: Data, V: Data, VO: Data, VR: Data> JoinSide<K, V, VO, VR> {
     }
 
     /// Emits the unmatched records of both sides whose windows have closed.
-    fn emit_closed(
-        &self,
-        cx: &mut Context<'_>,
-        unmatched: &Unmatched<K>,
-        now: i64,
-        headers: &[Header],
-    ) -> Result<()> {
-        unmatched.take_closed(cx, now, |cx, side, record| {
+    fn emit_closed(&mut self, cx: &mut Context<'_>, now: i64, headers: &[Header]) -> Result<()> {
+        let Some(unmatched) = &self.unmatched else { return Ok(()) };
+        unmatched.take_closed(cx, (self.searched, now), |cx, side, record| {
             let Record { key, value, timestamp, .. } = record;
             let value = value.unwrap_or_default();
             let value = if side == self.side {
@@ -156,6 +153,8 @@ impl<K: Data, V: Data, VO: Data, VR: Data> JoinSide<K, V, VO, VR> {
                 (self.joiner)(None, Some(&self.other.read_value(cx, value)?))
             };
             cx.forward(Record { key, value, timestamp, headers: headers.to_vec() })
-        })
+        })?;
+        self.searched = now;
+        Ok(())
     }
 }

@@ -7,8 +7,8 @@ use bytes::BufMut;
 use klamm_service::{Direction, KeyRange};
 use klamm_wire::Str;
 
+use super::JoinWindows;
 use super::buffered::take_bytes;
-use super::{JoinWindows, PAGE};
 use crate::dsl::TypedStore;
 use crate::engine::{Context, Scratch};
 use crate::error::{Error, Result};
@@ -18,6 +18,8 @@ use crate::topology::StoreRef;
 
 /// The byte for elements of variable size, and their number.
 const EMPTY_LIST: [u8; 5] = [1, 0, 0, 0, 0];
+/// Most searches end after a few records.
+const PAGE: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
@@ -128,49 +130,55 @@ impl<K: Data> Unmatched<K> {
     }
 
     /// Removes the records whose windows have closed at the stream time `now`, and passes them to `emit`, earliest first.
+    /// It skips the keys that an earlier search at the stream time `searched` has dealt with.
     pub(super) fn take_closed(
         &self,
         cx: &mut Context<'_>,
-        now: i64,
+        (searched, now): (i64, i64),
         mut emit: impl FnMut(&mut Context<'_>, Side, Record<K, &[u8]>) -> Result<()>,
     ) -> Result<()> {
-        let (mut last_read, mut is_open) = (i64::MAX, [false; 2]);
-        let mut remaining = Some(KeyRange::all());
-        'search: while let Some(keys) = remaining {
+        // For each side, the earliest timestamp that a closed record may have. `None` once there are no more.
+        let earliest = |side: Side| searched.saturating_sub(self.lifetime(side)).max(0);
+        let mut pending = [self.has_right_records.then(|| earliest(Side::Right)), Some(earliest(Side::Left))];
+        let (mut keys, mut last_read) = (KeyRange::all(), None);
+        'search: while let Some(from) = pending.into_iter().flatten().min() {
+            keys = keys.starting_at(&from.to_be_bytes());
             let page = self.store.rows(cx).range(&keys, Direction::Forward, PAGE)?;
             for (stored_key, row) in &page {
                 let (time, side, key) = split_key(stored_key)?;
-                last_read = time;
-                if is_open == [true; 2] {
-                    break 'search;
-                }
+                last_read = Some(time);
                 if self.is_closed(side, time, now) {
                     let key = self.store.read_key(cx, key)?;
                     for value in split_list(&row.value)? {
                         emit(cx, side, Record::new(Some(key.clone()), Some(value), time))?;
                     }
                     self.store.rows(cx).put(stored_key, None, now)?;
-                } else if self.has_right_records {
-                    is_open[side as usize] = true;
-                } else {
-                    // All later records are open too.
-                    last_read = self.last_timestamp(cx)?;
+                } else if pending[side as usize].take().is_some() && pending == [None; 2] {
+                    keys = keys.after(stored_key);
                     break 'search;
                 }
             }
-            remaining = page.get(PAGE - 1).map(|(last, _)| keys.after(last));
+            let Some((last, _)) = page.get(PAGE - 1) else { break };
+            keys = keys.after(last);
         }
-        cx.set_mark(&self.search_mark, last_read);
+        // Kafka Streams reads one record past the first open one of each side, or else to the end.
+        let next = if self.has_right_records && pending == [None; 2] {
+            self.store.rows(cx).range(&keys, Direction::Forward, 1)?.pop()
+        } else {
+            self.store.rows(cx).range(&KeyRange::all(), Direction::Backward, 1)?.pop()
+        };
+        let next = next.map(|(key, _)| split_key(&key).map(|(time, ..)| time)).transpose()?;
+        cx.set_mark(&self.search_mark, next.max(last_read).unwrap_or(i64::MAX));
         Ok(())
     }
 
-    fn last_timestamp(&self, cx: &mut Context<'_>) -> Result<i64> {
-        let last = self.store.rows(cx).range(&KeyRange::all(), Direction::Backward, 1)?.pop();
-        last.map_or(Ok(i64::MAX), |(key, _)| Ok(split_key(&key)?.0))
+    /// How long a record waits.
+    fn lifetime(&self, side: Side) -> i64 {
+        side.reach(&self.windows).saturating_add(self.windows.grace)
     }
 
     fn is_closed(&self, side: Side, time: i64, stream_time: i64) -> bool {
-        time.saturating_add(side.reach(&self.windows)).saturating_add(self.windows.grace) < stream_time
+        time.saturating_add(self.lifetime(side)) < stream_time
     }
 
     fn key(&self, cx: &Context<'_>, side: Side, time: i64, key: &K) -> Result<Blob> {
