@@ -45,7 +45,7 @@ def start(topic, connector_class, config, dead_letters=False):
 
 
 def dead(topic, count):
-    until(lambda: f"{topic}-dead" in klamm("topics", "list", "-b", platform().bootstrap).stdout, "the dead-letter queue exists")
+    until(lambda: f"{topic}-dead" in klamm("topic", "list", "-b", platform().bootstrap).stdout, "the dead-letter queue exists")
     read = klamm("consume", "-b", platform().bootstrap, f"{topic}-dead", "-s", "-n", str(count), "-f", "key-value", "--separator", "\t")
     return [line.split("\t")[0] for line in read.stdout.splitlines()]
 

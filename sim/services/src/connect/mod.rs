@@ -14,7 +14,8 @@ use klamm_connect_tasks::Flaw;
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
-use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, External, Stage, Topic, Workload, host};
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, External, Process, Stage, Time, Topic, Workload, host};
+use klamm_wire::messages::Request;
 
 use crate::groups::short_sessions;
 use crate::support::ERROR;
@@ -122,10 +123,37 @@ impl Workload for Connect {
         let mut worker = WorkerConfig::distributed(&properties, [7; 32]).expect("the properties are valid");
         (worker.runner.flaw, worker.flaw) = (runner_flaw, worker_flaw);
         let table = External::default();
-        let mut processes = workers::workers(stage, &worker, &classes::catalog(), &table);
+        let processes = workers::workers(stage, &worker, &classes::catalog(), &table);
+        let mut processes = with_zombies(stage.draw(), processes, &source);
         processes.push(operator::operator(source.into_iter().chain(sink).chain(hung).collect()));
         host(stage, processes, ConnectChecker::new(expected, table))
     }
+}
+
+/// Pauses workers across a change that removes a task of the source, between two transactions or after the offsets of one.
+fn with_zombies(draw: &mut Draw, workers: Vec<Process>, source: &[Wish]) -> Vec<Process> {
+    let tasks = |wish: &Wish| setting(&wish.config, "tasks.max");
+    let Some([_, change]) = source.array_windows().find(|[before, after]| tasks(after) < tasks(before)) else {
+        return workers;
+    };
+    let moments: [fn(&Request) -> bool; 2] = [ends_later_task, writes_offsets];
+    let moment = *draw.random.pick(&moments);
+    let pause = |worker: Process| {
+        let from = Time::default().after_ms(change.at_ms.saturating_sub(draw.between(0, 1_000)).into());
+        worker.paused(from, draw.between(2_000, 8_000).into(), moment)
+    };
+    workers.into_iter().map(pause).collect()
+}
+
+fn ends_later_task(request: &Request) -> bool {
+    matches!(request, Request::EndTxn(it) if it.transactional_id.ends_with(['1', '2']))
+}
+
+fn writes_offsets(request: &Request) -> bool {
+    let (Request::Produce(request), key) = (request, br#"["source","#) else { return false };
+    let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let mut chunks = partitions.flat_map(|it| &it.records).flat_map(|records| records.chunks());
+    chunks.any(|chunk| chunk.windows(key.len()).any(|window| window == key))
 }
 
 fn source_config(streams: u32, records: u32, duration_ms: u32) -> Config {
