@@ -172,7 +172,7 @@ def redis_structures():
         until(lambda: server.run(count, kind) == ["3000"], f"the {kind} is complete")
     refuses(REDIS, {**uri, "redis.type": "JSON"}, "unknown command")
     refuses(REDIS, {"redis.host": "127.0.0.1", "redis.port": server.port}, "NOAUTH")
-    refuses(REDIS, {**uri, "redis.password": "wrong"}, "uthentication")
+    refuses(REDIS, {**uri, "redis.password": "wrong"}, "WRONGPASS")
 
 
 @check("redis-tls-and-restart", limit=600)
