@@ -1,0 +1,101 @@
+//! The workload `streams` of `klamm sim`.
+
+use std::sync::LazyLock;
+
+use klamm_core::config::Config;
+use klamm_service::DEFAULT_CLUSTER;
+use klamm_sim::clock::WALL_START_MS;
+use klamm_sim::random::Stream;
+use klamm_sim::workload::Activity;
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Topic, Workload, host};
+use klamm_streams_core::OperatorFlaw;
+use klamm_streams_runtime::{Flaw, Guarantee};
+
+use crate::application::{Application, configure_broker, draw_config};
+use crate::cases::simulated::Family;
+use crate::cases::{Case, input_topic};
+use crate::check::{CHECKS, Expect, no_item_is_lost};
+
+/// The name of this empty topic carries the seed of the topology from [`Workload::clusters`] to [`Workload::start`].
+const SEED_TOPIC: &str = "topology-";
+
+static BUGS: LazyLock<Vec<Bug>> = LazyLock::new(|| {
+    let of_runtime = Flaw::ALL.iter().map(|flaw| Bug::new(flaw.slug(), flaw.description()));
+    of_runtime.chain(OperatorFlaw::ALL.iter().map(|flaw| Bug::new(flaw.slug(), flaw.description()))).collect()
+});
+
+/// Generated topologies on several instances, under both guarantees, with and without the record cache.
+#[derive(Clone, Copy, Debug)]
+pub struct Streams;
+
+impl Workload for Streams {
+    fn name(&self) -> &str {
+        "streams"
+    }
+
+    fn description(&self) -> &str {
+        "generated Kafka Streams topologies on several instances, at-least-once or exactly-once"
+    }
+
+    fn checks(&self) -> &[CheckCode] {
+        CHECKS
+    }
+
+    fn bugs(&self) -> &[Bug] {
+        &BUGS
+    }
+
+    fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
+        let (seed, partitions) = (draw.random.below(1 << 32), draw.partitions(1, 3));
+        let (_, case) = generate(seed, 0);
+        let inputs = case.sources().map(|id| Topic::new(input_topic(id), partitions));
+        let outputs = case.output_topics().into_iter().map(|topic| Topic::new(topic, draw.partitions(1, 2)));
+        let topics = [Topic::new(format!("{SEED_TOPIC}{seed}"), 1)].into_iter().chain(inputs).chain(outputs);
+        vec![topics.fold(Cluster::new(DEFAULT_CLUSTER), Cluster::topic)]
+    }
+
+    fn configure(&self, random: &mut Stream, config: &mut Config) {
+        configure_broker(random, config);
+        config.cleaner_enable = random.chance(400_000);
+    }
+
+    fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
+        let seed =
+            stage.clusters()[0].topics[0].name.strip_prefix(SEED_TOPIC).and_then(|seed| seed.parse().ok());
+        let (family, case) = generate(seed.expect("the first topic names it"), stage.draw().records(40, 150));
+        let guarantee = if family == Family::Sets { Guarantee::AtLeastOnce } else { Guarantee::ExactlyOnce };
+        let mut config = draw_config(stage, guarantee);
+        if stage.draw().random.chance(500_000) {
+            config.task.budget.cache_bytes = 0;
+        }
+        config.flaw = Flaw::ALL.iter().copied().find(|flaw| stage.has_bug(flaw.slug()));
+        // The fault-free runs have this bug too, as they would have any real bug of an operator.
+        config.task.flaw = OperatorFlaw::ALL.iter().copied().find(|flaw| stage.has_bug(flaw.slug()));
+        let (processes, checker) = application(family, &case).start(stage, config);
+        host(stage, processes, checker)
+    }
+}
+
+fn generate(seed: u64, records: u32) -> (Family, Case) {
+    let mut random = Stream::new(seed, "simulated case");
+    let family = [Family::Any, Family::Tables, Family::Sets][random.weighted(&[60, 12, 28])];
+    (family, family.case(&mut random, records.into()))
+}
+
+fn application(family: Family, case: &Case) -> Application {
+    let mut application = Application::new(case.topology().expect("generated topologies are valid"));
+    for id in case.sources() {
+        let records = case.inputs.iter().filter(|input| input.to == id);
+        // The brokers compact the history of a versioned store once its timestamps are a day old.
+        let records = records.map(|input| input.record().with_timestamp(WALL_START_MS + input.timestamp));
+        application.add_input(&input_topic(id), records);
+    }
+    let comparison = match family {
+        Family::Any => return application,
+        Family::Tables => Expect::SameFinalValues.comparison(),
+        Family::Sets => no_item_is_lost,
+    };
+    application.comparisons =
+        case.output_topics().into_iter().map(|topic| (topic.into(), comparison)).collect();
+    application
+}
