@@ -42,5 +42,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(connect::Connect),
         #[cfg(feature = "connect")]
         Arc::new(mirror::Mirror),
+        #[cfg(feature = "streams")]
+        Arc::new(klamm_streams_sim::Streams),
     ]
 }

@@ -68,7 +68,7 @@ impl Workload for Members {
             let process = Process::new(format!("node-{index}"), move |cx| Owner::new(cx, settings));
             processes.push(process.starting_at(start_time(stage, index)));
         }
-        let checker = MemberChecker(Ownership::new(stage));
+        let checker = MemberChecker(Ownership::default());
         host(stage, processes, checker)
     }
 }

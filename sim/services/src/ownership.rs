@@ -1,14 +1,9 @@
 //! No partition or task has two owners, unless one of them has been told, or can know, that it may have lost it.
-//!
-//! A member can be sure of its place in the group for one session timeout after it has sent a request that the current
-//! coordinator has accepted. It cannot be sure after it has abandoned a request that changes its membership: that request may
-//! still be executed. The checker derives both from the member's requests and responses, not from the client's state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::{Cx, Event};
-use klamm_sim_host::{CheckCode, Observation, Origin, Stage, Time};
-use klamm_wire::messages::{Request, Response};
+use klamm_sim_host::{CheckCode, Observation, Origin, Session, Stage};
 
 use crate::support::field;
 
@@ -67,77 +62,45 @@ struct Member {
     owned: BTreeSet<i64>,
     /// Revocations that the owner has not confirmed.
     unconfirmed: BTreeSet<i64>,
-    session_ms: u64,
-    sure_until: Time,
-    has_abandoned: bool,
+    session: Session,
 }
 
 /// The members of one group, one for each running process.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Ownership {
     members: BTreeMap<Origin, Member>,
-    /// The session timeouts that the broker sets for consumer groups and for streams groups.
-    sessions_ms: (u64, u64),
 }
 
 impl Ownership {
-    pub(crate) fn new(stage: &Stage) -> Self {
-        let config = stage.brokers(0).next().expect("a cluster has a broker");
-        let ms = |value: i32| u64::from(value.unsigned_abs());
-        let sessions_ms =
-            (ms(config.group_consumer_session_timeout_ms), ms(config.group_streams_session_timeout_ms));
-        Self { members: BTreeMap::new(), sessions_ms }
-    }
-
     pub(crate) fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         if matches!(observation, Observation::Ended(_)) {
             self.members.remove(origin);
             return;
         }
         let member = self.members.entry(origin.clone()).or_default();
-        match observation {
-            Observation::Request(Request::JoinGroup(join)) => {
-                member.session_ms = join.session_timeout_ms.unsigned_abs().into();
-            }
-            Observation::Abandoned(request) => member.has_abandoned |= changes_membership(request),
-            Observation::Response { sent, response, is_stale: false, .. } => {
-                let session_ms = match response {
-                    Response::Heartbeat(it) if it.error_code.is_none() => member.session_ms,
-                    Response::SyncGroup(it) if it.error_code.is_none() => member.session_ms,
-                    Response::ConsumerGroupHeartbeat(it) if it.error_code.is_none() => self.sessions_ms.0,
-                    Response::StreamsGroupHeartbeat(it) if it.error_code.is_none() => self.sessions_ms.1,
-                    _ => return,
-                };
-                // The coordinator's clock may run slightly fast.
-                member.sure_until = member.sure_until.max(sent.after_ms(session_ms * 99 / 100));
-            }
-            Observation::Event(event) => {
-                let Some(partition) = event.integer("partition") else { return };
-                match Step::of(event) {
-                    Some(Step::Assigned) => _ = member.owned.insert(partition),
-                    Some(Step::Revoking) => _ = member.unconfirmed.insert(partition),
-                    Some(Step::Confirmed) => _ = member.unconfirmed.remove(&partition),
-                    Some(step) => {
-                        member.owned.remove(&partition);
-                        if member.unconfirmed.remove(&partition) && step == Step::Revoked {
-                            let sentence = format!(
-                                "the client of {origin} released it while its owner was still at work"
-                            );
-                            stage.violate(REVOKE, format!("partition {partition}"), sentence);
-                        }
-                    }
-                    None => {}
+        member.session.observe(stage, observation);
+        let Observation::Event(event) = observation else { return };
+        let Some(partition) = event.integer("partition") else { return };
+        match Step::of(event) {
+            Some(Step::Assigned) => _ = member.owned.insert(partition),
+            Some(Step::Revoking) => _ = member.unconfirmed.insert(partition),
+            Some(Step::Confirmed) => _ = member.unconfirmed.remove(&partition),
+            Some(step) => {
+                member.owned.remove(&partition);
+                if member.unconfirmed.remove(&partition) && step == Step::Revoked {
+                    let sentence =
+                        format!("the client of {origin} released it while its owner was still at work");
+                    stage.violate(REVOKE, format!("partition {partition}"), sentence);
                 }
-                self.check(stage, field(event, "partition"));
             }
-            _ => {}
+            None => {}
         }
+        self.check(stage, field(event, "partition"));
     }
 
     fn check(&self, stage: &mut Stage, partition: i64) {
         let now = stage.now();
-        let mut sure =
-            self.owners(partition).filter(|(_, member)| now < member.sure_until && !member.has_abandoned);
+        let mut sure = self.owners(partition).filter(|(_, member)| member.session.is_valid(now));
         if let (Some((first, _)), Some((second, _))) = (sure.next(), sure.next()) {
             let sentence = format!("{first} and {second} both own it, and both have a valid session");
             stage.violate(OWNER, format!("partition {partition}"), sentence);
@@ -154,14 +117,5 @@ impl Ownership {
             let owners = self.owners(partition).count();
             (owners != 1).then(|| format!("partition {partition} has {owners} owners"))
         })
-    }
-}
-
-fn changes_membership(request: &Request) -> bool {
-    match request {
-        Request::JoinGroup(_) | Request::SyncGroup(_) | Request::LeaveGroup(_) => true,
-        Request::ConsumerGroupHeartbeat(it) => it.member_epoch <= 0 || it.topic_partitions.is_some(),
-        Request::StreamsGroupHeartbeat(it) => it.member_epoch <= 0 || it.active_tasks.is_some(),
-        _ => false,
     }
 }

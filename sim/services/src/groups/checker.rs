@@ -51,9 +51,9 @@ fn commits(request: &Request) -> Vec<(i64, i64)> {
 }
 
 impl GroupChecker {
-    pub(super) fn new(stage: &Stage) -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            ownership: Ownership::new(stage),
+            ownership: Ownership::default(),
             partitions: BTreeMap::new(),
             tenures: BTreeMap::new(),
             acknowledged: 0,

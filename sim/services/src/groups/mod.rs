@@ -86,7 +86,7 @@ impl Workload for Groups {
             let process = Process::new(format!("worker-{index}"), move |cx| Worker::new(cx, settings));
             processes.push(process.starting_at(start_time(stage, index)));
         }
-        let checker = GroupChecker::new(stage);
+        let checker = GroupChecker::new();
         host(stage, processes, checker)
     }
 }
