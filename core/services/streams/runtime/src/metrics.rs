@@ -64,11 +64,7 @@ impl Counters {
                 self.restored,
             ),
             ("klamm_streams_commits_total", "Commits to Kafka.", self.commits),
-            (
-                "klamm_streams_checkpoints_total",
-                "Writes of a task's state to the local store.",
-                self.checkpoints,
-            ),
+            ("klamm_streams_checkpoints_total", "Writes of state to the local store.", self.checkpoints),
             (
                 "klamm_streams_rejoins_total",
                 "Failures after which uncommitted work was discarded.",

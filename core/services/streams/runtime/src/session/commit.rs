@@ -121,13 +121,14 @@ impl Session {
         let clean =
             self.active.values_mut().filter(|active| !active.is_dirty).map(|active| &mut active.replica);
         let replicas = clean.chain(self.restorer.tasks.values_mut().map(|it| &mut it.replica));
+        let mut has_written = false;
         for replica in replicas.filter(|replica| replica.is_unsaved && (is_due || replica.is_full())) {
             replica.save(cx, shared)?;
-            // One task at a time, because the store holds the writes in memory until then.
-            if replica.has_stores() {
-                cx.store.commit()?;
-                shared.counters.checkpoints += 1;
-            }
+            has_written |= replica.has_stores();
+        }
+        if has_written {
+            cx.store.commit()?;
+            shared.counters.checkpoints += 1;
         }
         Ok(())
     }
