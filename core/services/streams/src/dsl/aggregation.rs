@@ -9,6 +9,7 @@ use crate::engine::{Context, Operator, Schedule};
 use crate::error::Result;
 use crate::flaw::OperatorFlaw;
 use crate::record::{Data, Record};
+use crate::state::StoreKind;
 
 /// Creates the first aggregate of a key.
 pub(crate) type Initializer<VA> = Arc<dyn Fn() -> VA + Send + Sync>;
@@ -125,7 +126,11 @@ impl<K: Data, VA: Data> TypedStore<K, VA> {
         };
         let old = if self.needs_old_value(cx) { aggregate.clone().or(absent) } else { None };
         let new = add(key, aggregate);
-        self.update(cx, &bytes, record.with_value(new).with_timestamp(timestamp), old)
+        // As in Java, a tombstone has no timestamp of its own, unless it is a version.
+        let (state, id, _) = cx.state(self.store);
+        let is_plain_tombstone = new.is_none() && state.spec(id).kind == StoreKind::KeyValue;
+        let stored_at = if is_plain_tombstone { record.timestamp } else { timestamp };
+        self.update_at(cx, &bytes, stored_at, record.with_value(new).with_timestamp(timestamp), old)
     }
 }
 

@@ -113,6 +113,18 @@ impl<K: Data, V: Data> TypedStore<K, V> {
         &self,
         cx: &mut Context<'_>,
         key: &[u8],
+        record: Record<K, V>,
+        old: Option<V>,
+    ) -> Result<()> {
+        self.update_at(cx, key, record.timestamp, record, old)
+    }
+
+    /// [`Self::update`] with another timestamp for the store than for the forwarded change.
+    pub(super) fn update_at(
+        &self,
+        cx: &mut Context<'_>,
+        key: &[u8],
+        timestamp: i64,
         mut record: Record<K, V>,
         old: Option<V>,
     ) -> Result<()> {
@@ -120,7 +132,7 @@ impl<K: Data, V: Data> TypedStore<K, V> {
         let bytes = new.as_ref().map(|new| self.write_value(cx, new)).transpose()?;
         let (state, id, disk) = cx.state(self.store);
         let mut store = state.key_value(id, disk).with_headers(&record.headers);
-        let put = store.put(key, bytes.as_ref().map(|bytes| &bytes[..]), record.timestamp)?;
+        let put = store.put(key, bytes.as_ref().map(|bytes| &bytes[..]), timestamp)?;
         if put == Put::Rejected {
             cx.drop_record();
         }

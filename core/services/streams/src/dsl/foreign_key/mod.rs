@@ -13,7 +13,7 @@ use klamm_wire::Str;
 
 use self::messages::{Response, ResponseCodec, Subscription, SubscriptionCodec};
 use self::operators::{Extractor, Join, Joiner, OnTopic};
-use super::builder::{SOURCE, add_source};
+use super::builder::add_source;
 use super::repartition::through;
 use super::sink::{Destination, add_sink};
 use super::table_source::add_table;
@@ -26,6 +26,7 @@ use crate::topology::{Graph, NodeId, Purpose};
 const REGISTRATION: &str = "KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-";
 const PROCESSOR: &str = "KTABLE-FK-JOIN-SUBSCRIPTION-PROCESSOR-";
 const OUTPUT: &str = "KTABLE-FK-JOIN-OUTPUT-";
+const SOURCE: &str = "KTABLE-SOURCE-";
 const SINK: &str = "KTABLE-SINK-";
 
 impl<K: Data, V: Data> KTable<K, V> {
