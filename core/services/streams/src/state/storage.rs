@@ -15,6 +15,8 @@ use super::{Blob, Result, Stamped, StoreId, StoreSpec, corrupt};
 /// An epoch ends when this fraction of the limit has been allocated. Eviction takes the entries of the oldest epochs.
 const EPOCHS_PER_LIMIT: usize = 16;
 const EVICTION_AGES: [u32; 5] = [10, 6, 3, 1, 0];
+/// More segments free memory sooner, and cost a range query one lookup each.
+const SEGMENTS_PER_RETENTION: i64 = 4;
 const SHORTEST_SEGMENT_MS: i64 = 100;
 /// Persisting deletes this many keys of expired segments, and two more for each entry that it writes.
 const DELETED_PER_PERSIST: usize = 16 << 10;
@@ -60,7 +62,7 @@ pub(super) struct Metadata {
 
 impl Metadata {
     fn new(spec: &StoreSpec) -> Self {
-        let segment_ms = (spec.kind.retention() / 2).max(SHORTEST_SEGMENT_MS);
+        let segment_ms = (spec.kind.retention() / SEGMENTS_PER_RETENTION).max(SHORTEST_SEGMENT_MS);
         Self { layout: spec.layout(), segment_ms, observed_time: -1, sequence: 0 }
     }
 
@@ -124,7 +126,7 @@ impl Storage {
     }
 
     pub(super) fn is_mostly_dirty(&self) -> bool {
-        self.usage.dirty > self.limit / 4 * 3
+        self.usage.dirty > self.limit / 8 * 7
     }
 
     pub(super) fn get(&mut self, disk: &dyn Store, id: SpaceId, key: &Blob) -> Result<Option<Stamped>> {
