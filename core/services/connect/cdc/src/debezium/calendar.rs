@@ -1,7 +1,5 @@
 //! The proleptic Gregorian calendar, for the years of PostgreSQL, which exceed those of `jiff`.
 
-use std::fmt::Write as _;
-
 pub(crate) const DAY_MICROS: i64 = 86_400_000_000;
 
 /// The days of 400 years.
@@ -47,7 +45,13 @@ impl Civil {
             10_000.. => into.push('+'),
             _ => {}
         }
-        _ = write!(into, "{:04}-{month:02}-{day:02}", year.unsigned_abs());
+        let year = i64::from(year.unsigned_abs());
+        if year >= 10_000 {
+            into.push_str(&(year / 10_000).to_string());
+        }
+        write_pairs(into, "", [year / 100, year]);
+        into.push('-');
+        write_pairs(into, "-", [month.into(), day.into()]);
     }
 }
 
@@ -78,13 +82,25 @@ pub(crate) fn iso_time(micros: i64) -> String {
 
 fn write_time(micros: i64, fraction: Fraction, into: &mut String) {
     let (seconds, micros) = (micros / 1_000_000, micros % 1_000_000);
-    _ = write!(into, "{:02}:{:02}:{:02}.{micros:06}", seconds / 3600, seconds / 60 % 60, seconds % 60);
+    write_pairs(into, ":", [seconds / 3600, seconds / 60 % 60, seconds % 60]);
+    into.push('.');
+    write_pairs(into, "", [micros / 10_000, micros / 100, micros]);
     let unwanted = match fraction {
         Fraction::Shortest => into.len() - into.trim_end_matches('0').len(),
         Fraction::Digits(digits) => 6 - usize::from(digits.min(6)),
     };
     into.truncate(into.len() - unwanted - usize::from(unwanted == 6));
     into.push('Z');
+}
+
+/// Writes the last two digits of each number. This is several times faster than `write!` with padding.
+fn write_pairs<const N: usize>(into: &mut String, separator: &str, numbers: [i64; N]) {
+    for (index, number) in numbers.into_iter().enumerate() {
+        if index > 0 {
+            into.push_str(separator);
+        }
+        into.extend([number / 10 % 10, number % 10].map(|digit| char::from(b'0' + digit as u8)));
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! A table with the decoders of its columns.
 
-use klamm_connect_api::{Error, Value};
+use klamm_connect_api::{Error, Kind, Value};
 use klamm_connect_database::Column as ResultColumn;
 use klamm_wire::Str;
 
@@ -78,7 +78,7 @@ impl Relation {
         let decoder = |(index, codec): (usize, Option<Codec>)| {
             let codec = codec.filter(|_| table.needs(index))?;
             let default = columns[index].schema.as_ref().ok()?.default_value().cloned();
-            Some(Decoder { filler: default.unwrap_or_else(|| codec.zero()), codec })
+            Some(Decoder { filler: default.unwrap_or_else(|| codec.filler()), codec })
         };
         let decoders = codecs.into_iter().enumerate().map(decoder).collect();
         Ok(Self { table, columns, key, decoders })
@@ -128,13 +128,29 @@ impl Relation {
                     Ok(Value::Null)
                 }
             };
-            row.push(value.map_err(|reason| self.table.invalid_value(row.len(), reason))?);
+            let value = value.map_err(|reason| self.table.invalid_value(row.len(), reason))?;
+            if let Value::Array(elements) = &value {
+                is_relaxed |= admit_nulls(column, elements);
+            }
+            row.push(value);
         }
         if is_relaxed {
             self.table =
                 Table::new(&settings.options, self.id().clone(), &self.columns, &self.key, &settings.source)?;
         }
         Ok(row)
+    }
+}
+
+/// Makes the elements of an array optional if one is null. Returns whether that has changed the column.
+fn admit_nulls(column: &mut Column, elements: &[Value]) -> bool {
+    let Ok(schema) = &mut column.schema else { return false };
+    match schema.kind() {
+        Kind::Array(element) if !element.is_optional() && elements.iter().any(Value::is_null) => {
+            *schema = schema.with_kind(Kind::Array(element.clone().with_optional(true)));
+            true
+        }
+        _ => false,
     }
 }
 

@@ -12,9 +12,9 @@ use crate::debezium::types::{parse_decimal, point_value};
 use crate::debezium::{BinaryMode, DAY_MICROS, DecimalMode, Fraction, Temporal, iso_instant, iso_time};
 use crate::postgres::config::DEFAULT_PLACEHOLDER;
 
-/// The numbers that Debezium gives for `infinity` and `-infinity`.
+/// The milliseconds and days that Debezium gives for `infinity` and `-infinity`.
 const INFINITE_TIMESTAMPS: [i64; 2] = [9_223_372_036_825_200_000, -9_223_372_036_832_400_000];
-const INFINITE_DATES: [i64; 2] = [2_146_038_471, -2_147_477_182];
+const INFINITE_DATES: [i64; 2] = [2_146_033_979, -2_147_472_691];
 /// The name-based UUID of the default placeholder.
 const UNAVAILABLE_UUID: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 
@@ -103,8 +103,16 @@ impl Codec {
         })
     }
 
-    /// The value that stands in a required column whose value is not known.
-    pub(crate) fn zero(&self) -> Value {
+    /// The value that stands in a required column without a default, if its value is not known.
+    pub(crate) fn filler(&self) -> Value {
+        if matches!(self, Self::TimestampTz(_)) {
+            Self::TimestampTz(Fraction::Shortest).zero()
+        } else {
+            self.zero()
+        }
+    }
+
+    pub(super) fn zero(&self) -> Value {
         let text = match self {
             Self::Text
             | Self::Uuid
@@ -184,8 +192,8 @@ fn timestamp(kind: Temporal, text: &str) -> Result<Value, String> {
         (None, _) => kind.value(valid(time::timestamp(text))?),
         (Some(_), Temporal::IsoTimestamp) => Ok(text.into()),
         (Some(at), Temporal::ConnectTimestamp) => Ok(Value::Timestamp(INFINITE_TIMESTAMPS[at])),
-        (Some(at), Temporal::NanoTimestamp) => Ok(Value::Int64([i64::MAX, i64::MIN][at])),
-        (Some(at), _) => Ok(Value::Int64(INFINITE_TIMESTAMPS[at])),
+        (Some(at), Temporal::Timestamp) => Ok(Value::Int64(INFINITE_TIMESTAMPS[at])),
+        (Some(at), _) => Ok(Value::Int64([i64::MAX, i64::MIN][at])),
     }
 }
 

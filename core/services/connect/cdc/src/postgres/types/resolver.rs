@@ -55,9 +55,27 @@ impl<'a> Resolver<'a> {
             name: attribute.name.clone(),
             schema: schema.ok_or_else(unsupported),
             is_optional: attribute.is_optional,
-            source_type: source_type(type_name, attribute),
+            source_type: self.source_type(type_name, attribute),
         };
         (column, resolved.map(|(_, codec)| codec))
+    }
+
+    /// The type as the JDBC driver reports it.
+    fn source_type(&self, name: &str, attribute: &Attribute) -> SourceType {
+        let (length, scale) = match self.types.get(&attribute.type_oid).map(|it| &it.kind) {
+            Some(TypeKind::Domain(base, modifier)) => {
+                size(self.types.get(base).map_or(name, |it| &it.name), *modifier)
+            }
+            _ => size(name, attribute.modifier),
+        };
+        let is_serial = attribute.default.as_ref().is_some_and(|default| default.contains("nextval("));
+        let name = match name {
+            "int2" if is_serial => "smallserial",
+            "int4" if is_serial => "serial",
+            "int8" if is_serial => "bigserial",
+            name => name,
+        };
+        SourceType { name: name.into(), length: Some(length), scale }
     }
 
     fn resolve(&self, oid: u32, modifier: i32, depth: usize) -> Option<(Schema, Codec)> {
@@ -77,11 +95,7 @@ impl<'a> Resolver<'a> {
                 Some((Schema::new(Kind::String), Codec::Text))
             }
             // The elements of an array of boxes are separated by semicolons.
-            TypeKind::Array(element) if &**name != "_box" => {
-                self.resolve(*element, modifier, depth + 1).map(|(schema, codec)| {
-                    (Schema::new(Kind::Array(schema.with_optional(true))), Codec::Array(Box::new(codec)))
-                })
-            }
+            TypeKind::Array(element) if &**name != "_box" => self.array(*element, modifier, depth + 1),
             _ => None,
         };
         let binary = self.settings.options.binary;
@@ -90,6 +104,13 @@ impl<'a> Resolver<'a> {
                 .is_on("include.unknown.datatypes")
                 .then(|| (binary.schema(), Codec::Unknown(binary)))
         })
+    }
+
+    /// As in Debezium, the elements of an array of enums are required. The first null makes them optional.
+    fn array(&self, element: u32, modifier: i32, depth: usize) -> Option<(Schema, Codec)> {
+        let (schema, codec) = self.resolve(element, modifier, depth)?;
+        let is_enum = self.types.get(&element).is_some_and(|it| matches!(it.kind, TypeKind::Enum(_)));
+        Some((Schema::new(Kind::Array(schema.with_optional(!is_enum))), Codec::Array(Box::new(codec))))
     }
 
     fn number(&self, name: &str, modifier: i32) -> Option<(Schema, Codec)> {
@@ -187,9 +208,9 @@ fn variable_scale_decimal() -> Schema {
         .with_doc(Some("Variable scaled decimal".into()))
 }
 
-/// The name, the length and the scale that the JDBC driver reports.
-fn source_type(name: &str, attribute: &Attribute) -> SourceType {
-    let (modifier, fraction) = (attribute.modifier, i64::from(fraction_digits(attribute.modifier)));
+/// The length and the scale that the JDBC driver reports.
+fn size(name: &str, modifier: i32) -> (i64, Option<i64>) {
+    let fraction = i64::from(fraction_digits(modifier));
     let with_fraction = |length: i64| (length + fraction + i64::from(fraction > 0), fraction);
     let (length, scale) = match name.trim_start_matches('_') {
         "bool" | "char" => (1, 0),
@@ -198,7 +219,10 @@ fn source_type(name: &str, attribute: &Attribute) -> SourceType {
         "int8" => (19, 0),
         "float4" => (8, 8),
         "float8" => (17, 17),
-        "numeric" => digits(modifier).map_or((0, 0), |(precision, scale)| (precision.into(), scale.into())),
+        "numeric" => match digits(modifier) {
+            Some((precision, scale)) => (precision.into(), scale.into()),
+            None => return (0, None),
+        },
         "varchar" | "bpchar" if modifier >= 4 => (i64::from(modifier) - 4, 0),
         "bit" | "varbit" if modifier > 0 => (modifier.into(), 0),
         "date" => (13, 0),
@@ -209,12 +233,5 @@ fn source_type(name: &str, attribute: &Attribute) -> SourceType {
         "interval" => (49, 6),
         _ => (UNLIMITED, 0),
     };
-    let is_serial = attribute.default.as_ref().is_some_and(|default| default.contains("nextval("));
-    let name = match name {
-        "int2" if is_serial => "smallserial",
-        "int4" if is_serial => "serial",
-        "int8" if is_serial => "bigserial",
-        name => name,
-    };
-    SourceType { name: name.into(), length: Some(length), scale: Some(scale) }
+    (length, Some(scale))
 }
