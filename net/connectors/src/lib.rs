@@ -2,6 +2,7 @@
 
 #![forbid(unsafe_code)]
 
+mod binlog;
 mod files;
 mod http;
 mod objects;
@@ -16,6 +17,7 @@ mod tls;
 use klamm_connect_api::offset_file::OffsetFileCall;
 use klamm_connect_api::{Call, Reply};
 use klamm_connect_builtin::calls::{FileCall, ProcessCall};
+use klamm_connect_cdc::mysql::calls::BinlogCall;
 use klamm_connect_cdc::postgres::replication::ReplicationCall;
 use klamm_connect_database::SqlCall;
 use klamm_connect_objects::calls::ObjectCall;
@@ -46,6 +48,8 @@ pub async fn execute(call: Call) -> Result<Reply, CallError> {
         redis::execute(call).await
     } else if let Some(call) = call.get::<ReplicationCall>() {
         replication::execute(call).await
+    } else if let Some(call) = call.get::<BinlogCall>() {
+        binlog::execute(call).await
     } else {
         Err(unsupported())
     }

@@ -4,6 +4,7 @@
 
 #[allow(dead_code, unused_imports)]
 mod debezium;
+pub mod mysql;
 pub mod postgres;
 #[cfg(test)]
 mod testing;
@@ -14,5 +15,5 @@ use klamm_connect_api::ConnectorClass;
 
 /// The connector classes of this crate.
 pub fn classes() -> Vec<Arc<dyn ConnectorClass>> {
-    vec![Arc::new(postgres::PostgresConnector::default())]
+    vec![Arc::new(postgres::PostgresConnector::default()), Arc::new(mysql::MySqlConnector)]
 }
