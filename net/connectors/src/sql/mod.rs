@@ -37,6 +37,8 @@ struct Connection {
     driver: Driver,
     /// The chunk size of the query whose result is being fetched.
     chunk_bytes: Option<usize>,
+    /// A rollback has failed, as after MySQL has refused a packet for its size.
+    is_broken: bool,
 }
 
 enum Driver {
@@ -76,7 +78,7 @@ async fn connect(target: &Target) -> Result<Session, SqlError> {
         }
         error
     })?;
-    let slot = Mutex::new(Some(Connection { driver, chunk_bytes: None }));
+    let slot = Mutex::new(Some(Connection { driver, chunk_bytes: None, is_broken: false }));
     Ok(Session { handle: Payload::new(Handle { slot, timeout: target.timeout }), version: version.into() })
 }
 
@@ -84,7 +86,7 @@ async fn run(handle: &Handle, call: &SqlCall) -> Result<Reply, SqlError> {
     let mut slot = handle.slot.lock().await;
     let mut connection = slot.take().ok_or_else(|| lost("The connection is closed"))?;
     let result = within(handle.timeout, connection.run(call)).await;
-    if !result.as_ref().is_err_and(|error| error.kind == SqlErrorKind::Connection) {
+    if !connection.is_broken && !result.as_ref().is_err_and(|error| error.kind == SqlErrorKind::Connection) {
         *slot = Some(connection);
     }
     result
@@ -113,7 +115,7 @@ impl Connection {
         match &result {
             Ok(_) => drop(self.execute(&Statement::new("COMMIT")).await?),
             Err(error) if error.kind == SqlErrorKind::Connection => {}
-            Err(_) => drop(self.execute(&Statement::new("ROLLBACK")).await.map_err(lost)?),
+            Err(_) => self.is_broken = self.execute(&Statement::new("ROLLBACK")).await.is_err(),
         }
         result
     }

@@ -78,6 +78,8 @@ impl SqlError {
     /// An error of MySQL or MariaDB.
     pub fn mysql(code: u16, state: &str, message: impl fmt::Display) -> Self {
         let kind = match (state.get(..2).unwrap_or_default(), code) {
+            // A packet above `max_allowed_packet` would be refused again.
+            (_, 1153) => SqlErrorKind::Data,
             // Too many connections, read-only, killed, or idle for too long.
             ("08", _) | (_, 1040 | 1203 | 1290 | 1836 | 1927 | 4031) => SqlErrorKind::Connection,
             // Disk or table full, out of memory, lock timeout, interrupted, changed table, or statement timeout.

@@ -124,10 +124,11 @@ impl Target {
             }
         }
         self.tls.mode = switches.mode().unwrap_or(self.tls.mode);
+        let stores = ["ssl.truststore.certificates", "ssl.truststore.location"];
         let has_trust =
-            self.tls.ca_file.is_some() || self.tls.properties.contains_key("ssl.truststore.certificates");
-        // As in libpq, a root certificate makes `require` verify.
-        if self.tls.mode == TlsMode::Required && has_trust {
+            self.tls.ca_file.is_some() || stores.iter().any(|key| self.tls.properties.contains_key(*key));
+        // A trusted CA would otherwise have no effect.
+        if matches!(self.tls.mode, TlsMode::Preferred | TlsMode::Required) && has_trust {
             self.tls.mode = TlsMode::VerifyCa;
         }
         Ok(())

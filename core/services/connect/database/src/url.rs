@@ -109,6 +109,7 @@ mod tests {
             ("sslmode=require&ssl=true", TlsMode::Required),
             ("sslmode=require&sslrootcert=/ca.pem", TlsMode::VerifyCa),
             ("ssl&sslfactory=org.postgresql.ssl.NonValidatingFactory", TlsMode::Required),
+            ("trustStore=/ca.jks", TlsMode::VerifyCa),
             ("useSSL=false", TlsMode::Disabled),
             ("useSSL=true&verifyServerCertificate=false", TlsMode::Required),
             ("verifyServerCertificate=true", TlsMode::VerifyCa),
