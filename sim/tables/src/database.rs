@@ -12,7 +12,7 @@ use crate::parser::{Command, Parser};
 use crate::table::{Key, Table, error, text};
 
 /// The beginnings of settings and of checks of privileges, which the model's user has all.
-const WITHOUT_RESULT: [&str; 3] = ["SET ", "SELECT '' WHERE NOT has_", "SELECT 'CREATE ON SCHEMA "];
+const WITHOUT_RESULT: [&str; 3] = ["SET ", "SELECT '' WHERE NOT has_", "SELECT 'SCHEMA "];
 
 /// A table with a key, or an empty name with the argument of an advisory lock.
 type Lock = (String, Key);

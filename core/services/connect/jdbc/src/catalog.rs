@@ -61,8 +61,8 @@ pub(crate) struct TableColumn {
 pub(crate) enum Class {
     Boolean,
     Integer,
-    /// With the scale, if it is limited.
-    Decimal(Option<i64>),
+    /// With the precision and the scale, if they are limited.
+    Decimal(Option<(i64, i64)>),
     Float,
     /// With the number of characters, if it is limited.
     Text(Option<usize>),
@@ -135,7 +135,9 @@ impl Class {
             "tinyint" | "smallint" | "mediumint" | "int" | "integer" | "bigint" | "year" | "oid" => {
                 Self::Integer
             }
-            "numeric" | "decimal" => Self::Decimal(sizes.first().map(|_| sizes.get(1).copied().unwrap_or(0))),
+            "numeric" | "decimal" => {
+                Self::Decimal(sizes.first().map(|precision| (*precision, sizes.get(1).copied().unwrap_or(0))))
+            }
             "real" | "float" | "double" => Self::Float,
             "character" | "char" | "varchar" => {
                 Self::Text(sizes.first().and_then(|size| (*size).try_into().ok()))

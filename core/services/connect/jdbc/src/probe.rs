@@ -1,6 +1,6 @@
 //! Validation against the server: the connection, and the privileges that a configuration needs.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use klamm_connect_api::remote::{Probe, ProbeStep};
 use klamm_connect_api::{ConfigError, Reply};
@@ -18,13 +18,16 @@ const TABLE_ACCESS_DENIED: u16 = 1142;
 #[derive(Clone, Debug)]
 pub(crate) struct Check {
     statement: Statement,
-    /// Such as `INSERT ON orders`. If the statement returns this, it is empty.
-    grant: String,
+    privilege: &'static str,
+    /// What the privilege is on, unless the statement returns that.
+    object: String,
+    /// The quoted schema of the table.
+    schema: Option<String>,
 }
 
 impl Check {
     /// Checks `SELECT`, `INSERT`, `UPDATE`, `DELETE` or `TRUNCATE`.
-    pub(crate) fn table(dialect: Dialect, name: &TableName, privilege: &str) -> Self {
+    pub(crate) fn table(dialect: Dialect, name: &TableName, privilege: &'static str) -> Self {
         let table = name.quoted(dialect);
         let statement = match (dialect, privilege) {
             (Dialect::Postgres, _) => {
@@ -39,7 +42,7 @@ impl Check {
             (Dialect::MySql, "UPDATE") => prepared(&format!("UPDATE {table} SET klamm_probe = NULL")),
             (Dialect::MySql, _) => prepared(&format!("DELETE FROM {table}")),
         };
-        Self { statement, grant: format!("{privilege} ON {table}") }
+        Self { statement, privilege, object: table, schema: quoted_schema(dialect, name) }
     }
 
     /// Checks that the table exists or may be created.
@@ -48,10 +51,15 @@ impl Check {
         let params = vec![table.as_str().into(), name.schema.as_deref().unwrap_or_default().into()];
         match dialect {
             Dialect::Postgres => {
-                let sql = "SELECT 'CREATE ON SCHEMA ' || quote_ident(nspname) FROM pg_namespace \
+                let sql = "SELECT 'SCHEMA ' || quote_ident(nspname) FROM pg_namespace \
                      WHERE to_regclass($1) IS NULL AND nspname = COALESCE(NULLIF($2, ''), current_schema()) \
                      AND NOT has_schema_privilege(oid, 'CREATE')";
-                Self { statement: Statement::with(sql, params), grant: String::new() }
+                Self {
+                    statement: Statement::with(sql, params),
+                    privilege: "CREATE",
+                    object: String::new(),
+                    schema: quoted_schema(dialect, name),
+                }
             }
             Dialect::MySql => {
                 let create = literal(&format!("CREATE TABLE {table} (klamm_probe int)"));
@@ -61,7 +69,12 @@ impl Check {
                      AND TABLE_NAME = {}), 'DO 1', {create}); PREPARE klamm_probe FROM @klamm_probe",
                     literal(&name.table)
                 );
-                Self { statement: Statement::new(sql), grant: format!("CREATE ON {table}") }
+                Self {
+                    statement: Statement::new(sql),
+                    privilege: "CREATE",
+                    object: table,
+                    schema: quoted_schema(dialect, name),
+                }
             }
         }
     }
@@ -75,7 +88,8 @@ pub(crate) struct Privileges {
     session: Option<Session>,
     /// The account as `GRANT` names it.
     grantee: Option<String>,
-    problems: Vec<ConfigError>,
+    /// The missing privileges by object.
+    missing: BTreeMap<String, BTreeSet<&'static str>>,
 }
 
 impl Privileges {
@@ -86,7 +100,7 @@ impl Privileges {
             checks: checks.into(),
             session: None,
             grantee: None,
-            problems: Vec::new(),
+            missing: BTreeMap::new(),
         })
     }
 
@@ -101,49 +115,50 @@ impl Privileges {
         if self.grantee.is_none() {
             self.grantee = Some(grantee(self.target.dialect, &first?.unwrap_or_default()));
         } else if let Some(check) = self.checks.pop_front() {
-            match first {
-                Ok(Some(grant)) => self.report(&(grant + &check.grant)),
-                Err(error) if error.code == TABLE_ACCESS_DENIED => self.report(&check.grant),
+            let missing = match first {
+                Ok(object) => object.map(|object| (object + &check.object, check.privilege)),
+                Err(error) if error.code == TABLE_ACCESS_DENIED => Some((check.object, check.privilege)),
                 Err(error) if error.kind == SqlErrorKind::Connection => return Err(error),
-                Err(error) if error.kind == SqlErrorKind::Permission && error.code == 0 => {
-                    let grantee = self.grantee.as_deref().unwrap_or_default();
-                    self.add(format!("{error}. Run GRANT USAGE ON SCHEMA for that schema TO {grantee};"));
+                // PostgreSQL does not look for a table in a schema that the user may not use.
+                Err(error) if error.state == "42501" => {
+                    check.schema.map(|schema| (format!("SCHEMA {schema}"), "USAGE"))
                 }
-                Ok(None) | Err(_) => {}
+                Err(_) => None,
+            };
+            if let Some((object, privilege)) = missing {
+                self.missing.entry(object).or_default().insert(privilege);
             }
         }
         Ok(self.checks.front().map(|check| SqlCall::Execute(session, vec![check.statement.clone()])))
     }
 
-    fn report(&mut self, grant: &str) {
-        let grantee = self.grantee.as_deref().unwrap_or_default();
-        self.add(format!(
-            "The user {} lacks a privilege. Run: GRANT {grant} TO {grantee};",
-            self.target.user
-        ));
-    }
-
-    fn add(&mut self, message: String) {
-        if self.problems.iter().all(|known| known.message != message) {
-            self.problems.push(ConfigError::new(self.user_key, message));
-        }
+    fn problems(&self) -> Vec<ConfigError> {
+        let (user, grantee) = (&self.target.user, self.grantee.as_deref().unwrap_or_default());
+        let problem = |(object, privileges): (&String, &BTreeSet<&str>)| {
+            let privileges = privileges.iter().copied().collect::<Vec<_>>().join(", ");
+            let message = format!(
+                "The user {user} lacks privileges. Run: GRANT {privileges} ON {object} TO {grantee};"
+            );
+            ConfigError::new(self.user_key, message)
+        };
+        self.missing.iter().map(problem).collect()
     }
 }
 
 impl Probe for Privileges {
     fn step(&mut self, reply: Option<Result<Reply, CallError>>) -> ProbeStep {
         let next = reply.map_or(Ok(Some(SqlCall::connect(&self.target))), |reply| self.on_reply(reply));
-        match next {
+        let problems = match next {
             Ok(Some(call)) => return ProbeStep::Call(call.into()),
-            Ok(None) => {}
+            Ok(None) => self.problems(),
             Err(error) => {
                 let key =
                     if error.kind == SqlErrorKind::Authentication { "connection.password" } else { URL };
-                self.problems.push(ConfigError::new(key, error.to_string()));
+                vec![ConfigError::new(key, error.to_string())]
             }
-        }
+        };
         self.session = None;
-        ProbeStep::Done(std::mem::take(&mut self.problems))
+        ProbeStep::Done(problems)
     }
 }
 
@@ -151,6 +166,22 @@ impl Probe for Privileges {
 pub(crate) fn grant_advice(target: &Target, privileges: &str, table: &TableName) -> String {
     let (table, user) = (table.quoted(target.dialect), target.dialect.quote(&target.user));
     format!("The user needs: GRANT {privileges} ON {table} TO {user};")
+}
+
+/// The advice for a `CREATE TABLE` or `ALTER TABLE` that was denied.
+pub(crate) fn definition_advice(target: &Target, table: &TableName) -> String {
+    if target.dialect == Dialect::MySql {
+        return grant_advice(target, "CREATE, ALTER", table);
+    }
+    let (schema, user) = (quoted_schema(target.dialect, table), target.dialect.quote(&target.user));
+    let (schema, table) = (schema.as_deref().unwrap_or("public"), table.quoted(target.dialect));
+    format!(
+        "The user needs GRANT CREATE ON SCHEMA {schema} TO {user}; for a new table, and otherwise ALTER TABLE {table} OWNER TO {user};"
+    )
+}
+
+fn quoted_schema(dialect: Dialect, table: &TableName) -> Option<String> {
+    table.schema.as_ref().map(|schema| dialect.quote(schema))
 }
 
 fn grantee(dialect: Dialect, current_user: &str) -> String {

@@ -25,6 +25,8 @@ pub(super) type Partition = (Str, i32);
 pub(super) struct Change {
     pub(super) partition: Partition,
     pub(super) offset: i64,
+    /// The number of records that the task has taken before it.
+    pub(super) number: u64,
     pub(super) action: Action,
     /// The memory that it takes, roughly.
     pub(super) size_bytes: usize,
@@ -52,6 +54,8 @@ pub(super) struct Reader {
     coordinates: Schema,
     /// By topic, the most recent first.
     layouts: BTreeMap<Str, VecDeque<Layout>>,
+    /// The number of records so far.
+    pub(super) count: u64,
 }
 
 impl Reader {
@@ -59,7 +63,7 @@ impl Reader {
         let name = |index: usize| options.key_fields.get(index).map_or(COORDINATES[index], String::as_str);
         let kinds = [Kind::String, Kind::Int32, Kind::Int64].into_iter().enumerate();
         let fields = kinds.map(|(index, kind)| Field::new(name(index), Schema::new(kind))).collect();
-        Self { coordinates: Schema::new(Kind::Struct(fields)), options, layouts: BTreeMap::new() }
+        Self { coordinates: Schema::new(Kind::Struct(fields)), options, layouts: BTreeMap::new(), count: 0 }
     }
 
     pub(super) fn read(&mut self, consumed: SinkRecord) -> Change {
@@ -77,7 +81,8 @@ impl Reader {
         let action = self.action(record).unwrap_or_else(Action::Reject);
         let values = if let Action::Row(.., values) = &action { &values[..] } else { &[] };
         let size_bytes = size_of::<Change>() + values.iter().map(size_bytes).sum::<usize>();
-        Change { partition: (topic, partition), offset, action, size_bytes }
+        self.count += 1;
+        Change { partition: (topic, partition), offset, number: self.count - 1, action, size_bytes }
     }
 
     fn action(&mut self, mut record: Record) -> Result<Action, String> {

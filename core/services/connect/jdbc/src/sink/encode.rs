@@ -61,7 +61,7 @@ impl Encoder<'_> {
         match (class, datum.value) {
             (_, Value::Null) => Ok(Param::Null),
             (Class::Integer, _) => integer(datum),
-            (Class::Decimal(scale), _) => decimal(datum, *scale),
+            (Class::Decimal(size), _) => decimal(datum, *size),
             (Class::Text(length), _) => limited(text(datum)?, *length),
             (Class::Json, _) => json_value(datum),
             (Class::Date | Class::Time(_) | Class::LocalTimestamp(_) | Class::Instant(_), _) => {
@@ -215,13 +215,23 @@ fn integer(datum: Datum<'_>) -> Encoded {
     }
 }
 
-fn decimal(datum: Datum<'_>, scale: Option<i64>) -> Encoded {
+/// PostgreSQL would report an overflow without the column.
+fn decimal(datum: Datum<'_>, size: Option<(i64, i64)>) -> Encoded {
     match datum.value {
         Value::String(text) if matches!(&**text, "NaN" | "Infinity" | "-Infinity") => {
             Ok(Param::Text(text.clone()))
         }
         Value::Float64(number) if !number.is_finite() => text(datum),
-        _ => exact(&*number(datum)?, scale).map(printed),
+        _ => {
+            let digits = exact(&*number(datum)?, size.map(|(_, scale)| scale))?;
+            let whole = digits.trim_start_matches(['-', '0']).bytes().take_while(u8::is_ascii_digit).count();
+            match size {
+                Some((precision, scale)) if whole as i64 > (precision - scale).max(0) => {
+                    Err(format!("the number has {whole} digits before the point"))
+                }
+                _ => Ok(Param::Text(digits.into())),
+            }
+        }
     }
 }
 
@@ -358,6 +368,8 @@ mod tests {
             ("bigint", Value::Float64(f64::NAN), "refused"),
             ("numeric(5,2)", "1.2300".into(), "1.23"),
             ("numeric(5,2)", Value::Float64(1.234), "refused"),
+            ("numeric(5,2)", Value::Int64(-999), "-999"),
+            ("numeric(5,2)", Value::Int64(1000), "refused"),
             ("numeric", "1e999999999".into(), "refused"),
             ("character varying(2)", "éé".into(), "éé"),
             ("character varying(2)", "ab ".into(), "refused"),

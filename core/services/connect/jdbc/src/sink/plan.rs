@@ -22,6 +22,14 @@ use crate::flaw::Flaw;
 /// A transaction ends before it needs more templates than this.
 const BINDINGS_MAX: usize = 256;
 
+/// What the catalog has said about a table.
+#[derive(Clone, Debug)]
+pub(super) struct Description {
+    pub(super) table: Table,
+    /// The changes with a lower number had arrived when it was requested.
+    pub(super) number: u64,
+}
+
 #[derive(Debug)]
 pub(super) enum Plan {
     /// The columns of this table are not known.
@@ -29,8 +37,8 @@ pub(super) enum Plan {
     /// Creates or changes a table.
     Define(TableName, Statement),
     Write(Batch),
-    /// The first change cannot be written. The table is given if its description is the reason.
-    Reject(Option<TableName>, String),
+    /// The first change cannot be written.
+    Reject(String),
     /// The task cannot continue.
     Fail(String),
 }
@@ -78,8 +86,10 @@ impl Batch {
 pub(super) struct Planner<'a> {
     options: &'a Options,
     session: &'a Session,
-    tables: &'a BTreeMap<TableName, Table>,
+    tables: &'a BTreeMap<TableName, Description>,
     changes: &'a [Change],
+    /// The number of the change that is being added.
+    number: u64,
     bindings: Vec<Binding>,
     params: Vec<Param>,
     /// The binding and the parameters of each change that writes.
@@ -93,13 +103,15 @@ impl<'a> Planner<'a> {
     pub(super) fn plan(
         options: &'a Options,
         session: &'a Session,
-        tables: &'a BTreeMap<TableName, Table>,
+        tables: &'a BTreeMap<TableName, Description>,
         changes: &'a [Change],
     ) -> Plan {
         let (bindings, params, rows, rounded) = Default::default();
-        let mut planner = Self { options, session, tables, changes, bindings, params, rows, rounded };
+        let mut planner =
+            Self { options, session, tables, changes, number: 0, bindings, params, rows, rounded };
         let mut count = 0;
         for change in changes {
+            planner.number = change.number;
             match planner.add(&change.action) {
                 Ok(()) => count += 1,
                 Err(step) if count == 0 => return *step,
@@ -116,7 +128,7 @@ impl<'a> Planner<'a> {
         let step = match action {
             Action::Row(verb, shape, values) => return self.add_row(*verb, shape, values),
             Action::Skip => return Ok(()),
-            Action::Reject(reason) => Plan::Reject(None, reason.clone()),
+            Action::Reject(reason) => Plan::Reject(reason.clone()),
             Action::Truncate(name) => {
                 let mut batch = Batch { count: 1, ..Batch::default() };
                 if self.table(name)?.exists() {
@@ -159,13 +171,24 @@ impl<'a> Planner<'a> {
         let (start, mut encoder) = (self.params.len(), Encoder { dialect, zone, has_rounded: false });
         let on_rounded = |column| _ = self.rounded.insert((index, column));
         let encoded = binding.encode(&mut encoder, values, &mut self.params, on_rounded);
-        encoded.map_err(|reason| Plan::Reject(Some(shape.table.clone()), reason))?;
+        encoded.map_err(|reason| self.reject(&shape.table, reason))?;
         self.rows.push((index, start..self.params.len()));
         Ok(())
     }
 
+    /// A table that was missing before the change arrived may have been created by another task.
     fn table(&self, name: &TableName) -> Result<&'a Table, Box<Plan>> {
-        self.tables.get(name).ok_or_else(|| Plan::Describe(name.clone()).into())
+        let known = self.tables.get(name).filter(|known| known.table.exists() || self.number < known.number);
+        known.map(|known| &known.table).ok_or_else(|| Plan::Describe(name.clone()).into())
+    }
+
+    /// The table may have been changed for this record, so an older description does not count.
+    fn reject(&self, name: &TableName, reason: String) -> Plan {
+        if self.number < self.tables[name].number {
+            Plan::Reject(reason)
+        } else {
+            Plan::Describe(name.clone())
+        }
     }
 
     fn bind(&self, table: &Table, verb: Verb, shape: &Arc<Shape>) -> Result<Binding, Box<Plan>> {
@@ -173,10 +196,9 @@ impl<'a> Planner<'a> {
         let Template { dialect, operation, .. } = binding.template;
         let step = if !table.exists() && self.options.creates {
             match &self.new_columns(&binding)[..] {
-                [] => Plan::Reject(
-                    None,
-                    format!("Cannot create table {name} for a record whose fields are all null"),
-                ),
+                [] => {
+                    Plan::Reject(format!("Cannot create table {name} for a record whose fields are all null"))
+                }
                 columns => Plan::Define(name.clone(), self.ddl().create(name, columns)),
             }
         } else if !table.exists() {
@@ -206,7 +228,7 @@ impl<'a> Planner<'a> {
                 self.options.evolution_setting("auto.evolve")
             )
         };
-        Plan::Reject(Some(name.clone()), format!("The table {name} has no column {column}, {advice}"))
+        self.reject(name, format!("The table {name} has no column {column}, {advice}"))
     }
 
     /// The type of a field without a schema follows from its values in the batch.

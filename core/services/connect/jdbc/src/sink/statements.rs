@@ -170,8 +170,8 @@ impl Placeholders {
     /// MySQL would compare a number with a string as floating-point numbers.
     fn compared(&mut self, column: &TableColumn) -> String {
         match (self.dialect, &column.class, self.plain()) {
-            (Dialect::MySql, Class::Decimal(scale), it) => {
-                format!("CAST({it} AS DECIMAL(65,{}))", scale.unwrap_or(0))
+            (Dialect::MySql, Class::Decimal(size), it) => {
+                format!("CAST({it} AS DECIMAL(65,{}))", size.map_or(0, |(_, scale)| scale))
             }
             (Dialect::MySql, Class::Integer, it) if column.is_unsigned_bigint() => {
                 format!("CAST({it} AS DECIMAL(65,0))")

@@ -15,12 +15,12 @@ use super::change::{Partition, Reader};
 use super::config::{OFFSETS_TABLE, Options};
 use super::ddl::Ddl;
 use super::fence::{self, Offsets, OffsetsTable};
-use super::plan::{Batch, Plan, Planner};
+use super::plan::{Batch, Description, Plan, Planner};
 use super::queue::Queue;
 use crate::catalog::{Table, describe_table};
 use crate::flaw::Flaw;
 use crate::link::Link;
-use crate::probe::grant_advice;
+use crate::probe::{definition_advice, grant_advice};
 
 /// Values are refused instead of adjusted, 0 is a value of an auto-increment column, and literals have backslash escapes.
 const MYSQL_SETUP: &str = "SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION'";
@@ -36,9 +36,7 @@ pub(super) struct Writer {
     link: Link,
     reader: Reader,
     queue: Queue,
-    tables: BTreeMap<TableName, Table>,
-    /// The tables that have been described since the last record arrived.
-    fresh: BTreeSet<TableName>,
+    tables: BTreeMap<TableName, Description>,
     offsets: Option<OffsetsTable>,
     step: Option<Step>,
     /// The last DDL statement, until a transaction has succeeded.
@@ -53,8 +51,8 @@ pub(super) struct Writer {
 /// What the call in flight does.
 #[derive(Clone, Debug)]
 enum Step {
-    /// With whether no record has arrived since.
-    Describe(TableName, bool),
+    /// With the number of records so far.
+    Describe(TableName, u64),
     Define(TableName, Str),
     Load(Vec<Partition>),
     Write(Batch, Offsets),
@@ -69,7 +67,7 @@ impl Writer {
             reader: Reader::new(options.clone()),
             queue: Queue::new(options.batch_size),
             tables: BTreeMap::new(),
-            fresh: BTreeSet::new(),
+
             offsets: options
                 .offsets_table
                 .clone()
@@ -96,10 +94,7 @@ impl Writer {
                 Plan::Define(name, statement) => self.define(cx, session, name, statement)?,
                 Plan::Write(batch) if batch.statements.is_empty() => self.queue.complete(batch.count),
                 Plan::Write(batch) => self.write(cx, session, batch),
-                Plan::Reject(Some(name), _) if !self.fresh.contains(&name) => {
-                    self.describe(cx, session, name)
-                }
-                Plan::Reject(_, reason) => self.reject(cx, reason),
+                Plan::Reject(reason) => self.reject(cx, reason),
                 Plan::Fail(reason) => return Err(Error::new(reason)),
             }
         }
@@ -113,7 +108,7 @@ impl Writer {
         let unknown =
             self.queue.next_offsets(count).into_keys().filter(|it| !offsets.stored.contains_key(it));
         let (name, unknown) = (offsets.name.clone(), unknown.collect::<Vec<_>>());
-        match self.tables.get(&name).map(Table::exists) {
+        match self.tables.get(&name).map(|known| known.table.exists()) {
             _ if unknown.is_empty() => {
                 if self.queue.skip_below(&offsets.stored) {
                     cx.observe(
@@ -138,7 +133,7 @@ impl Writer {
 
     fn describe(&mut self, cx: &mut Cx<'_>, session: Session, name: TableName) {
         let statement = describe_table(self.options.connection.dialect(), &name);
-        self.call(cx, SqlCall::Execute(session, vec![statement]), Step::Describe(name, true));
+        self.call(cx, SqlCall::Execute(session, vec![statement]), Step::Describe(name, self.reader.count));
     }
 
     fn define(
@@ -193,11 +188,9 @@ impl Writer {
         reply: Result<Reply, CallError>,
     ) -> Result<(), Error> {
         match (outcome::<Vec<Rows>>(reply), step) {
-            (Ok(results), Step::Describe(name, is_fresh)) => {
+            (Ok(results), Step::Describe(name, number)) => {
                 let table = results.first().map(|rows| Table::read(self.options.connection.dialect(), rows));
-                self.fresh.extend(is_fresh.then(|| name.clone()));
-                self.tables
-                    .extend(table.filter(|table| is_fresh || table.exists()).map(|table| (name, table)));
+                self.tables.insert(name, Description { table: table.unwrap_or_default(), number });
             }
             (Ok(_), Step::Define(name, sql)) => {
                 cx.observe(Event::info("changed a table").with("statement", sql.clone()));
@@ -271,19 +264,23 @@ impl Writer {
             (Step::Describe(table, _), _) => {
                 (format!("Cannot read the columns of table {table}: {error}"), None)
             }
-            (Step::Define(_, sql), _) => (format!("The statement {sql} has failed: {error}"), None),
-            (Step::Write(batch, _), _) if batch.is_own(error) || offsets.is_none() => {
-                (batch.explain(error), batch.table(error).map(|table| (self.options.privileges(), table)))
+            (Step::Define(table, sql), _) => {
+                (format!("The statement {sql} has failed: {error}"), Some(definition_advice(target, table)))
             }
-            (_, table) => (
-                format!("Cannot use {OFFSETS_TABLE}: {error}"),
-                table.map(|table| (fence::PRIVILEGES.into(), table)),
-            ),
+            (Step::Write(batch, _), _) if batch.is_own(error) || offsets.is_none() => {
+                let privileges = self.options.privileges().join(", ");
+                (
+                    batch.explain(error),
+                    batch.table(error).map(|table| grant_advice(target, &privileges, table)),
+                )
+            }
+            (_, table) => {
+                let advice = table.map(|table| grant_advice(target, &fence::PRIVILEGES.join(", "), table));
+                (format!("Cannot use {OFFSETS_TABLE}: {error}"), advice)
+            }
         };
         match advice.filter(|_| error.kind == SqlErrorKind::Permission) {
-            Some((privileges, table)) => {
-                format!("{message}. {}", grant_advice(target, &privileges.join(", "), table))
-            }
+            Some(advice) => format!("{message}. {advice}"),
             None => message,
         }
     }
@@ -319,12 +316,6 @@ impl SinkTask for Writer {
 
     fn put(&mut self, cx: &mut Cx<'_>, records: Vec<SinkRecord>) -> Result<(), Error> {
         records.into_iter().for_each(|record| self.queue.push(self.reader.read(record)));
-        self.fresh.clear();
-        // Another task may have created the table, and the rows that these records delete.
-        self.tables.retain(|_, table| table.exists());
-        if let Some(Step::Describe(_, is_fresh)) = &mut self.step {
-            *is_fresh = false;
-        }
         self.advance(cx)
     }
 
