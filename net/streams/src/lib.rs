@@ -28,6 +28,13 @@ pub use klamm_streams_runtime::{
 pub use queries::StoreReader;
 pub use streams::KafkaStreams;
 
+/// For a service that runs topologies itself, as `examples/scenarios/embedded.rs` does.
+pub mod embedding {
+    pub use klamm_streams_runtime::{Guarantee, QueryId, SharedStore, StreamThread, ThreadConfig};
+
+    pub use crate::store::DiskStore;
+}
+
 /// Writes the log to standard error, for a program that has no `tracing` subscriber of its own.
 pub fn log_to_stderr() {
     let subscriber =

@@ -220,3 +220,75 @@ pub(crate) fn report_skipped<C>(cx: &mut Cx<'_, C>, id: TaskId, task: &mut Task)
 fn held_bytes(record: &ConsumerRecord) -> usize {
     record.payload_bytes() + size_of::<ConsumerRecord>()
 }
+
+#[cfg(test)]
+mod tests {
+    use klamm_service::MemoryStore;
+    use klamm_streams_core::{Output, StreamsBuilder, TaskConfig};
+
+    use super::*;
+
+    /// A task that merges two inputs.
+    fn merging(max_idle_ms: i64) -> Active {
+        let builder = StreamsBuilder::new();
+        builder.stream::<String, String>("a").merge(&builder.stream("b")).to("out");
+        let plan = &builder.build().unwrap().plan("app").subtopologies[0];
+        let task = Task::open(plan, 0, TaskConfig::default(), &MemoryStore::new(), b"").unwrap();
+        let id = TaskId { subtopology: 0, partition: 0 };
+        let replica = Replica { id, task, logs: Vec::new(), is_unsaved: false, layout: String::new() };
+        let partition =
+            |input: usize| TopicPartition { topic: plan.inputs[input].topic.clone(), partition: 0 };
+        Active::new(
+            replica,
+            (0..2).map(|it| Queue::new(partition(it), it, Some(0))).collect(),
+            max_idle_ms,
+            false,
+        )
+    }
+
+    fn deliver(queue: &mut Queue, timestamps: &[i64], lag: i64) {
+        let records =
+            timestamps.iter().zip(queue.next.unwrap()..).map(|(timestamp_ms, offset)| ConsumerRecord {
+                partition: queue.partition.clone(),
+                offset,
+                leader_epoch: 0,
+                timestamp_ms: *timestamp_ms,
+                is_log_append_time: false,
+                key: None,
+                value: None,
+                headers: Vec::new(),
+            });
+        queue.extend(records.collect());
+        queue.lag = Some(lag);
+    }
+
+    /// The timestamps of the records that are processed at this time.
+    fn run(active: &mut Active, now_ms: i64) -> Vec<i64> {
+        let (disk, mut output) = (MemoryStore::new(), Output::default());
+        active
+            .run(&mut Io::new(&disk, &mut output, now_ms), Timestamp::default().after_ms(now_ms), 99)
+            .unwrap();
+        output.iter().map(|record| record.timestamp).collect()
+    }
+
+    #[test]
+    fn a_task_waits_for_an_input_with_lag_and_then_for_its_idle_time() {
+        let mut active = merging(100);
+        deliver(&mut active.queues[0], &[1, 4, 9], 0);
+        assert_eq!(run(&mut active, 0), [0; 0], "the lag of the other input is unknown");
+        deliver(&mut active.queues[1], &[2, 3], 1);
+        assert_eq!(run(&mut active, 1_000), [1, 2, 3]);
+        assert_eq!(active.queues[0].position(), Some(1), "a decoded record is not committed");
+        assert_eq!(run(&mut active, 2_000), [0; 0]);
+        deliver(&mut active.queues[1], &[5], 0);
+        assert_eq!(run(&mut active, 3_000), [4, 5]);
+        assert_eq!([run(&mut active, 3_099), run(&mut active, 3_100)], [vec![], vec![9]]);
+    }
+
+    #[test]
+    fn without_idling_a_task_processes_what_it_has() {
+        let mut active = merging(-1);
+        deliver(&mut active.queues[1], &[7, 6], 5);
+        assert_eq!(run(&mut active, 0), [7, 6]);
+    }
+}

@@ -60,7 +60,7 @@ pub(crate) fn explain(error: &GroupError, application_id: &str) -> String {
         GroupError::Rejected(ErrorCode::INVALID_REQUEST, Some(message))
             if message.contains("opology update") =>
         {
-            "; the group has a topology with other topics, and brokers cannot replace it. Use a new application.id, or stop \
+            "; the group has a topology with other topics or topic settings, and brokers cannot replace it. Use a new application.id, or stop \
              all instances, save the offsets, delete the group and set them again"
         }
         GroupError::Rejected(ErrorCode::GROUP_ID_NOT_FOUND, _) => {

@@ -240,3 +240,45 @@ impl LocalState {
         Ok(None)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use klamm_service::MemoryStore;
+
+    use super::*;
+    use crate::config::SharedStore;
+
+    const TASKS: [TaskId; 2] =
+        [TaskId { subtopology: 0, partition: 1 }, TaskId { subtopology: 1, partition: 0 }];
+
+    fn at(ms: i64) -> Now {
+        Now { monotonic: Timestamp::default().after_ms(ms), wall_ms: ms }
+    }
+
+    #[test]
+    fn cleanup_deletes_only_old_state_that_no_thread_uses() {
+        let mut config = ThreadConfig::new("app");
+        (config.cleanup_delay_ms, config.shared_store) = (100, Some(SharedStore::new("process")));
+        config.key_prefix = "a/".into();
+        let (mut first, mut second) = (LocalState::new(&config, at(0)), LocalState::new(&config, at(0)));
+        let mut store = MemoryStore::new();
+        store.put(b"b/another application", b"").unwrap();
+        for (task, saved_ms) in TASKS.into_iter().zip([0, 150]) {
+            first
+                .set_checkpoint(&mut store, task, &Checkpoint { saved_ms, ..Checkpoint::default() })
+                .unwrap();
+            for key in 0..100_u8 {
+                store.put(&[config.state_prefix(task), vec![key]].concat(), b"").unwrap();
+            }
+        }
+        assert!(second.try_lock(TASKS[0]) && !first.try_lock(TASKS[0]));
+        assert_eq!(first.clean_up(&mut store, at(100)), Ok(None));
+
+        second.unlock(TASKS[0]);
+        assert_eq!([200, 200].map(|ms| first.clean_up(&mut store, at(ms))), [Ok(Some(TASKS[0])), Ok(None)]);
+        assert_eq!(store.range(&KeyRange::all(), Direction::Forward, 999).unwrap().len(), 102);
+        assert_eq!(first.clean_up(&mut store, at(300)), Ok(Some(TASKS[1])));
+        assert_eq!(store.range(&KeyRange::all(), Direction::Forward, 999).unwrap().len(), 1);
+        assert!(second.try_lock(TASKS[1]));
+    }
+}

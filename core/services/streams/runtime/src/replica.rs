@@ -44,7 +44,7 @@ pub(crate) struct Replica {
     pub(crate) logs: Vec<Log>,
     /// Whether the local store is behind.
     pub(crate) is_unsaved: bool,
-    layout: String,
+    pub(crate) layout: String,
 }
 
 impl Replica {

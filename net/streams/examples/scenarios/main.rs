@@ -2,6 +2,8 @@
 //!
 //! Each line on standard input is a key. The program prints its value in the store `counts`, and for `*` the sum of all values.
 
+mod embedded;
+
 use std::error::Error;
 use std::time::Duration;
 
@@ -85,7 +87,11 @@ fn main() -> Result<(), Box<dyn Error>> {
         Ok("renamed") => words(&builder, "totals"),
         Ok("table") => table(&builder),
         Ok("orders") => orders(&builder)?,
-        _ => return Err("set SCENARIO to words, renamed, table or orders".into()),
+        Ok("embedded") => {
+            words(&builder, "counts");
+            return embedded::run(builder.build()?, &StreamsConfig::default().with_arguments()?);
+        }
+        _ => return Err("set SCENARIO to words, renamed, table, orders or embedded".into()),
     }
     let streams = KafkaStreams::start(&builder.build()?, StreamsConfig::default().with_arguments()?)?;
     let streams = std::sync::Arc::new(streams);

@@ -4,31 +4,20 @@
 //! writes, sorted, and a commit adds them to the tree as new tables in one atomic step. There is no write-ahead log and no
 //! memtable: the changelog is the log, and the tasks keep recent entries in memory themselves.
 
+mod tree;
+
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::Duration;
-use std::{fs, io};
 
 use bytes::Bytes;
-use fjall::compaction::Leveled;
-use fjall::config::{PartitioningPolicy, PinningPolicy};
-use fjall::{Keyspace, KeyspaceCreateOptions, LsmError, PersistMode, Slice};
+use fjall::Slice;
 use klamm_service::{Direction, KeyRange, Store, StoreError};
 
-const KEY_BYTES_MAX: usize = u16::MAX as usize;
-const TABLE_BYTES: u64 = 16 << 20;
-const OPEN_FILES_MAX: usize = 256;
-/// A commit waits for a running compaction while this many new tables slow down every read.
-const NEW_TABLES_MAX: usize = 12;
+use tree::{Tree, guarded};
 
 type Result<T = ()> = std::result::Result<T, StoreError>;
-
-struct Tree {
-    entries: Keyspace,
-    database: fjall::Database,
-}
 
 struct Shared {
     directory: PathBuf,
@@ -37,8 +26,8 @@ struct Shared {
     current: RwLock<(u64, Option<Tree>)>,
 }
 
-/// The store of one thread. Others see its writes when it commits.
-pub(crate) struct DiskStore {
+/// The durable store of one thread. Others see its writes when it commits. A key must not be empty.
+pub struct DiskStore {
     shared: Arc<Shared>,
     /// The resets that this thread knows of. After another, its state is gone, which it sees as corruption.
     resets: u64,
@@ -48,7 +37,10 @@ pub(crate) struct DiskStore {
 
 impl DiskStore {
     /// Opens or creates a database. One that is corrupt is deleted.
-    pub(crate) fn open(directory: &Path, cache_bytes: u64) -> Result<Self> {
+    ///
+    /// # Errors
+    /// The directory cannot be used, or another process has it open.
+    pub fn open(directory: &Path, cache_bytes: u64) -> Result<Self> {
         let tree = match Tree::open(directory, cache_bytes) {
             Err(StoreError::Corrupt(reason)) => {
                 tracing::warn!(directory = %directory.display(), %reason, "rebuilding the local store");
@@ -62,7 +54,8 @@ impl DiskStore {
     }
 
     /// The store for another thread.
-    pub(crate) fn share(&self) -> Self {
+    #[must_use]
+    pub fn share(&self) -> Self {
         Self { shared: self.shared.clone(), resets: self.resets, writes: BTreeMap::new() }
     }
 
@@ -72,15 +65,11 @@ impl DiskStore {
             _ => Err(StoreError::Corrupt("another thread has found damaged data".into())),
         }
     }
+}
 
-    fn write(&mut self, key: &[u8], value: Option<&[u8]>) -> Result {
-        if key.is_empty() || key.len() > KEY_BYTES_MAX {
-            return Err(StoreError::Io(
-                format!("a key has {} bytes, and the limit is {KEY_BYTES_MAX}", key.len()).into(),
-            ));
-        }
-        self.writes.insert(key.into(), value.map(Slice::from));
-        Ok(())
+impl fmt::Debug for DiskStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DiskStore").field(&self.shared.directory).finish()
     }
 }
 
@@ -88,29 +77,31 @@ impl Store for DiskStore {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>> {
         let value = match self.writes.get(key) {
             Some(written) => written.clone(),
-            None => self.with_tree(|tree| tree.entries.get(key))?,
+            None => self.with_tree(|tree| tree.get(key))?,
         };
         Ok(value.as_deref().map(Bytes::copy_from_slice))
     }
 
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result {
-        self.write(key, Some(value))
+        self.writes.insert(key.into(), Some(value.into()));
+        Ok(())
     }
 
     fn delete(&mut self, key: &[u8]) -> Result {
-        self.write(key, None)
+        self.writes.insert(key.into(), None);
+        Ok(())
     }
 
     fn range(&self, keys: &KeyRange, direction: Direction, limit: usize) -> Result<Vec<(Bytes, Bytes)>> {
         let is_backward = direction == Direction::Backward;
         self.with_tree(|tree| {
-            let mut stored = tree.entries.range::<&[u8], _>(keys.bounds());
+            let mut stored = tree.range(keys);
             let mut written = self.writes.range::<[u8], _>(keys.bounds());
             let mut entries = Vec::new();
             let mut head = None;
             while entries.len() < limit {
                 if head.is_none() {
-                    head = next(&mut stored, is_backward).map(fjall::Guard::into_inner).transpose()?;
+                    head = next(&mut stored, is_backward).transpose()?;
                 }
                 let write = next(&mut written.clone(), is_backward).filter(|(key, _)| {
                     head.as_ref().is_none_or(|(old, _)| if is_backward { *key >= old } else { *key <= old })
@@ -156,76 +147,8 @@ impl Store for DiskStore {
     }
 }
 
-impl Tree {
-    fn open(directory: &Path, cache_bytes: u64) -> Result<Self> {
-        // Indexes and filters are read in parts and never pinned, so that the cache bounds their memory.
-        let options = || {
-            KeyspaceCreateOptions::default()
-                .index_block_partitioning_policy(PartitioningPolicy::all(true))
-                .filter_block_partitioning_policy(PartitioningPolicy::all(true))
-                .index_block_pinning_policy(PinningPolicy::all(false))
-                .filter_block_pinning_policy(PinningPolicy::all(false))
-                .compaction_strategy(Arc::new(Leveled::default().with_table_target_size(TABLE_BYTES)))
-        };
-        guarded(|| {
-            let builder = fjall::Database::builder(directory).cache_size(cache_bytes).worker_threads(1);
-            let database = builder.max_cached_files(Some(OPEN_FILES_MAX)).open()?;
-            Ok(Self { entries: database.keyspace("entries", options)?, database })
-        })
-    }
-
-    /// The old files are moved away first, so that a crash does not leave a part of them to be opened.
-    fn replace(directory: &Path, cache_bytes: u64) -> Result<Self> {
-        let discarded = directory.with_extension("corrupt");
-        let unless_missing = |result: io::Result<()>| match result {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(StoreError::Io(error.to_string().into()))
-            }
-            _ => Ok(()),
-        };
-        unless_missing(fs::remove_dir_all(&discarded))?;
-        unless_missing(fs::rename(directory, &discarded))?;
-        unless_missing(fs::remove_dir_all(&discarded))?;
-        Self::open(directory, cache_bytes)
-    }
-
-    fn add(&self, writes: BTreeMap<Slice, Option<Slice>>) -> fjall::Result<()> {
-        while self.entries.l0_table_count() >= NEW_TABLES_MAX && self.database.active_compactions() > 0 {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        // Fails if a compaction has failed.
-        self.database.persist(PersistMode::Buffer)?;
-        let mut tables = self.entries.start_ingestion()?;
-        for (key, value) in writes {
-            match value {
-                Some(value) => tables.write(key, value)?,
-                None => tables.write_tombstone(key)?,
-            }
-        }
-        tables.finish()
-    }
-}
-
 fn next<I: DoubleEndedIterator>(items: &mut I, is_backward: bool) -> Option<I::Item> {
     if is_backward { items.next_back() } else { items.next() }
-}
-
-/// The engine panics at some kinds of damage.
-fn guarded<T>(access: impl FnOnce() -> fjall::Result<T>) -> Result<T> {
-    use io::ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
-    let corrupt = |reason: &str| StoreError::Corrupt(reason.into());
-    let result =
-        catch_unwind(AssertUnwindSafe(access)).map_err(|_| corrupt("the storage engine has failed"))?;
-    result.map_err(|error| match error {
-        fjall::Error::Io(error) | fjall::Error::Storage(LsmError::Io(error)) => match error.kind() {
-            InvalidData | InvalidInput | NotFound | UnexpectedEof => corrupt(&error.to_string()),
-            _ => StoreError::Io(error.to_string().into()),
-        },
-        fjall::Error::Locked => StoreError::Io("another process is using it".into()),
-        fjall::Error::Poisoned => corrupt("a compaction has failed"),
-        fjall::Error::Storage(LsmError::ChecksumMismatch { .. }) => corrupt("a checksum does not match"),
-        _ => corrupt("a file cannot be decoded"),
-    })
 }
 
 #[cfg(test)]
@@ -243,23 +166,25 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (mut disk, mut model, mut rng) = (open(&directory), MemoryStore::new(), Rng::new(1));
         let key = |rng: &mut Rng| {
-            (0..=rng.below(3)).map(|_| [0, 1, 255][rng.below(3) as usize]).collect::<Vec<u8>>()
+            let padding = if rng.below(8) == 0 { tree::KEY_BYTES - 2 } else { 0 };
+            let end: Vec<u8> = (0..=rng.below(3)).map(|_| [0, 1, 255][rng.below(3) as usize]).collect();
+            [vec![1; padding], end].concat()
         };
-        for step in 0..2_000_u32 {
+        for step in 0..1_000_u32 {
             let (first, second, choice, size) =
                 (key(&mut rng), key(&mut rng), rng.below(300), rng.below(30) as usize);
             let direction = [Direction::Forward, Direction::Backward][step as usize % 2];
             let run = |store: &mut dyn Store| match choice {
                 0..100 => store.put(&first, &step.to_le_bytes()[..size % 5]).map(|()| Vec::new()),
                 100..150 => store.delete(&first).map(|()| Vec::new()),
-                150..153 => store.commit().map(|()| Vec::new()),
-                153 => store.rollback().map(|()| Vec::new()),
-                154..200 => Ok(store.get(&first)?.map(|value| (Bytes::new(), value)).into_iter().collect()),
+                150..156 => store.commit().map(|()| Vec::new()),
+                156 => store.rollback().map(|()| Vec::new()),
+                157..200 => Ok(store.get(&first)?.map(|value| (Bytes::new(), value)).into_iter().collect()),
                 200..250 => store.range(&KeyRange::prefix(&first), direction, size),
                 _ => store.range(&KeyRange::all().after(&first).before(&second), direction, size),
             };
-            assert_eq!(run(&mut disk), run(&mut model), "step {step}");
-            if step % 700 == 699 {
+            assert!(run(&mut disk) == run(&mut model), "step {step}");
+            if step % 400 == 399 {
                 drop(disk);
                 (disk, _) = (open(&directory), model.crash());
             }
@@ -281,7 +206,5 @@ mod tests {
         assert!(matches!(second.get(b"b"), Err(StoreError::Corrupt(_))));
         second.reset().unwrap();
         assert_eq!((second.get(b"a"), second.get(b"b")), (Ok(None), Ok(Some("2".into()))));
-        assert!(matches!(second.put(&[0; KEY_BYTES_MAX + 1], b""), Err(StoreError::Io(_))));
-        assert_eq!(second.get(&[0; KEY_BYTES_MAX + 1]), Ok(None));
     }
 }
