@@ -1,0 +1,213 @@
+//! The guarantees of change data capture, checked on the slot, the topic and the target table.
+
+use std::collections::BTreeMap;
+
+use klamm_connect_cdc::postgres::Lsn;
+use klamm_service::{DEFAULT_CLUSTER, Event, Halt, Level};
+use klamm_sim_host::{
+    CheckCode, Checker, Ending, External, Observation, Origin, Stage, committed_records, partition_log,
+};
+use klamm_wire::messages::Request;
+
+use super::clients::Databases;
+use super::offsets::Offsets;
+use super::topic::{self, Delivered, Version};
+use super::{TARGET_TABLE, TOPIC};
+use crate::connect::operator::{COMPARED, FOUND_FAILED};
+use crate::support::ERROR;
+
+pub(super) const TABLE: CheckCode = CheckCode::new("TABLE", "the target table differs from the source table");
+pub(super) const CHANGE: CheckCode = CheckCode::new(
+    "CHANGE",
+    "a row or a change of the source is missing in the topic, out of order, or invented",
+);
+pub(super) const TWICE: CheckCode = CheckCode::new("REPEAT", "a change was written twice under exactly-once");
+pub(super) const SLOT: CheckCode =
+    CheckCode::new("SLOT", "the slot has advanced beyond the offset that Kafka has committed");
+pub(super) const GAP: CheckCode = CheckCode::new("GAP", "a task has continued after its slot was lost");
+
+/// Faults explain the failures whose traces contain one of these.
+const EXPLAINED: [&str; 2] = ["producer was fenced", "transaction has failed"];
+/// In the trace of a task that has stopped because of its slot.
+const SLOT_LOST: &str = "may be lost";
+
+#[derive(Debug)]
+pub(super) struct CdcChecker {
+    is_exactly_once: bool,
+    databases: External<Databases>,
+    offsets: Offsets,
+    /// What the operator still waits for.
+    difference: Option<String>,
+    has_reported_loss: bool,
+    /// The highest offset of each partition that the sink has tried to commit.
+    commits: BTreeMap<i32, i64>,
+}
+
+impl CdcChecker {
+    pub(super) fn new(is_exactly_once: bool, databases: External<Databases>) -> Self {
+        let (offsets, commits) = Default::default();
+        let difference = Some("no worker has responded".into());
+        Self { is_exactly_once, databases, offsets, difference, has_reported_loss: false, commits }
+    }
+
+    fn on_operator_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
+        let failure = match event.name {
+            COMPARED => return self.difference = event.text("difference").map(str::to_owned),
+            FOUND_FAILED => event.text("trace"),
+            // A connection can also fail while a configuration is validated.
+            _ => event.text("reason").filter(|it| event.level == Level::Error && !it.contains("connection")),
+        };
+        let Some(failure) = failure else { return };
+        if failure.contains(SLOT_LOST) && self.databases.state().slot_lost_at.is_some() {
+            self.has_reported_loss = true;
+        } else if !EXPLAINED.iter().any(|reason| failure.contains(reason)) {
+            stage.violate(ERROR, origin, failure);
+        }
+    }
+
+    fn check_slot(&self, stage: &mut Stage) {
+        let (databases, committed) = (self.databases.state(), self.offsets.committed);
+        let advanced = databases.source.advanced_to();
+        if advanced > committed {
+            stage.violate(
+                SLOT,
+                "the slot",
+                format!("it is at {advanced}, and Kafka has committed {committed}"),
+            );
+        }
+        if let Some(lost) = databases.slot_lost_at.filter(|lost| committed > *lost) {
+            stage.violate(
+                GAP,
+                "the slot",
+                format!("it was dropped at {lost}, and the offset has reached {committed}"),
+            );
+        }
+    }
+
+    /// Every change since the slot was created is streamed, and their first copies are in order.
+    fn check_changes(
+        &self,
+        versions: &[Version],
+        events: &[Delivered],
+        since: Lsn,
+    ) -> Result<(), (CheckCode, String)> {
+        let mut next = versions.partition_point(|version| version.commit < since);
+        for event in events {
+            match event.version {
+                None => return Err((CHANGE, "an event shows a state that the row never had".into())),
+                Some(_) if event.is_snapshot => {}
+                Some(at) if at > next => {
+                    return Err((CHANGE, format!("{} is missing before {}", versions[next], versions[at])));
+                }
+                Some(at) if at < next && self.is_exactly_once => {
+                    return Err((TWICE, format!("{} is repeated", versions[at])));
+                }
+                Some(at) => next = next.max(at + 1),
+            }
+        }
+        let is_present = versions.last().is_some_and(|last| last.value.is_some());
+        match versions.get(next) {
+            Some(version) => Err((CHANGE, format!("{version} is missing"))),
+            None if events.is_empty() && is_present => Err((CHANGE, "the snapshot lacks the row".into())),
+            None => Ok(()),
+        }
+    }
+
+    /// The value that the target must have: that of the source. Only without transactions, a task that has been replaced can
+    /// write an old event after its successor has written the latest, which the sink then applies.
+    fn expected(&self, versions: &[Version], events: &[Delivered]) -> Option<i32> {
+        let latest = versions.len().checked_sub(1)?;
+        let is_late =
+            |last: &&Delivered| events.iter().any(|it| it.version == Some(latest) && it.run != last.run);
+        let late = events.last().filter(|last| !self.is_exactly_once && is_late(last));
+        versions[late.and_then(|last| last.version).unwrap_or(latest)].value
+    }
+}
+
+impl Checker for CdcChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        self.check_slot(stage);
+        match observation {
+            Observation::Event(event) if &*origin.process == "operator" => {
+                self.on_operator_event(stage, origin, event)
+            }
+            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
+                stage.violate(ERROR, origin, &**reason)
+            }
+            Observation::Response { request, response, .. } => self.offsets.on_response(request, response),
+            Observation::Request(Request::OffsetCommit(request)) => {
+                for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
+                    let highest = self.commits.entry(partition.partition_index).or_default();
+                    *highest = partition.committed_offset.max(*highest);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        let databases = self.databases.state();
+        if databases.slot_lost_at.is_some() {
+            return (!self.has_reported_loss).then(|| "no task has reported the lost slot".into());
+        }
+        if self.difference.is_some() {
+            return self.difference.clone();
+        }
+        let (end, confirmed) = (databases.source.log().end, databases.source.confirmed().unwrap_or_default());
+        if confirmed.min(self.offsets.committed) < end {
+            return Some(format!(
+                "the slot is at {confirmed} and the offset at {}, before {end}",
+                self.offsets.committed
+            ));
+        }
+        let mut logs = (0..).map_while(|partition| partition_log(stage, DEFAULT_CLUSTER, TOPIC, partition));
+        let records = committed_records(stage, DEFAULT_CLUSTER, TOPIC)
+            .filter(|_| !logs.any(|log| log.has_open_transaction));
+        let Some(records) = records else {
+            return Some("the topic has an open transaction, or no complete replica".into());
+        };
+        let behind =
+            records.iter().find(|record| self.commits.get(&record.partition) <= Some(&record.offset))?;
+        Some(format!("the sink has not committed offset {} of partition {}", behind.offset, behind.partition))
+    }
+
+    fn check(&mut self, stage: &mut Stage) {
+        self.check_slot(stage);
+        let databases = self.databases.state();
+        let Some(since) = databases.source.first_slot().filter(|_| databases.slot_lost_at.is_none()) else {
+            return;
+        };
+        let versions = topic::versions(databases.source.log());
+        let events = topic::events(
+            &committed_records(stage, DEFAULT_CLUSTER, TOPIC).expect("the run has waited for it"),
+            &versions,
+        );
+        let number =
+            |row: &BTreeMap<String, Option<String>>, column: &str| row[column].as_ref()?.parse::<i32>().ok();
+        let target: BTreeMap<i32, i32> = databases
+            .target
+            .rows(TARGET_TABLE)
+            .iter()
+            .map(|row| number(row, "id").zip(number(row, "value")).expect("numbers"))
+            .collect();
+        for id in versions.keys().chain(events.keys()).chain(target.keys()) {
+            let (versions, events) = (
+                versions.get(id).map_or(&[][..], Vec::as_slice),
+                events.get(id).map_or(&[][..], Vec::as_slice),
+            );
+            if let Err((check, text)) = self.check_changes(versions, events, since) {
+                return stage.violate(check, format!("row {id}"), text);
+            }
+            let (found, expected) = (target.get(id).copied(), self.expected(versions, events));
+            if found != expected {
+                let [found, expected] =
+                    [found, expected].map(|it| it.map_or("no row".into(), |it| it.to_string()));
+                return stage.violate(
+                    TABLE,
+                    format!("row {id}"),
+                    format!("the target has {found} instead of {expected}"),
+                );
+            }
+        }
+    }
+}

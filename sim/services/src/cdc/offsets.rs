@@ -1,0 +1,72 @@
+//! The source offsets that Kafka has reported as committed, taken from the workers' requests and responses.
+
+use std::collections::BTreeMap;
+
+use klamm_connect_cdc::postgres::Lsn;
+use klamm_wire::batch::BatchView;
+use klamm_wire::messages::{Request, Response};
+use klamm_wire::{ErrorCode, Records};
+use serde_json::Value;
+
+/// The beginning of the key of the source connector's offset.
+const KEY: &[u8] = br#"["source","#;
+
+#[derive(Debug, Default)]
+pub(super) struct Offsets {
+    /// The highest position up to which a committed offset covers all transactions.
+    pub(super) committed: Lsn,
+    /// That of the open transaction of each producer id and epoch.
+    pending: BTreeMap<(i64, i16), Lsn>,
+}
+
+impl Offsets {
+    pub(super) fn on_response(&mut self, request: &Request, response: &Response) {
+        match (request, response) {
+            (Request::Produce(request), Response::Produce(response)) => {
+                for topic in &request.topic_data {
+                    let results = response.responses.iter().filter(|it| match it.name.is_empty() {
+                        true => it.topic_id == topic.topic_id,
+                        false => it.name == topic.name,
+                    });
+                    for result in results
+                        .flat_map(|it| &it.partition_responses)
+                        .filter(|it| it.error_code == ErrorCode::NONE)
+                    {
+                        let sent = topic.partition_data.iter().filter(|it| it.index == result.index);
+                        sent.filter_map(|it| it.records.as_ref()).for_each(|records| self.on_stored(records));
+                    }
+                }
+            }
+            (Request::EndTxn(request), Response::EndTxn(response))
+                if response.error_code == ErrorCode::NONE =>
+            {
+                let ended = self.pending.remove(&(request.producer_id, request.producer_epoch));
+                self.committed = ended.filter(|_| request.committed).unwrap_or_default().max(self.committed);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_stored(&mut self, records: &Records) {
+        let batch = BatchView::parse_first(&records.to_bytes()).expect("the broker has accepted it");
+        for record in batch.records_decompressed(usize::MAX).into_iter().flatten().flatten() {
+            let Some(value) = record.value.filter(|_| record.key.is_some_and(|key| key.starts_with(KEY)))
+            else {
+                continue;
+            };
+            let offset: Value = serde_json::from_slice(&value).expect("an offset is JSON");
+            if offset["snapshot_completed"] == false {
+                continue;
+            }
+            let lsn = Lsn(offset["lsn_commit"]
+                .as_u64()
+                .or(offset["lsn"].as_u64())
+                .expect("an offset has a position"));
+            let highest = match batch.is_transactional() {
+                true => self.pending.entry((batch.producer_id(), batch.producer_epoch())).or_default(),
+                false => &mut self.committed,
+            };
+            *highest = lsn.max(*highest);
+        }
+    }
+}
