@@ -6,6 +6,8 @@
 
 mod admin;
 #[cfg(feature = "connect")]
+mod cdc;
+#[cfg(feature = "connect")]
 mod connect;
 mod copier;
 mod groups;
@@ -42,6 +44,8 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(connect::Connect),
         #[cfg(feature = "connect")]
         Arc::new(mirror::Mirror),
+        #[cfg(feature = "connect")]
+        Arc::new(cdc::Cdc),
         #[cfg(feature = "streams")]
         Arc::new(klamm_streams_sim::Streams),
     ]

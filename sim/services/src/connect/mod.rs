@@ -202,7 +202,7 @@ fn vary_sink(draw: &mut Draw, sink: &mut Config) {
 }
 
 /// The wishes for one connector. The last one lets it run.
-fn history(
+pub(crate) fn history(
     draw: &mut Draw,
     mut current: Config,
     duration_ms: u32,
