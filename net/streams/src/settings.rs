@@ -10,6 +10,7 @@ use klamm_common::config::security_keys::is_security_key;
 use klamm_host::{Cluster, Listener};
 use klamm_net_client::config::{ClientProperties, SettingsError};
 use klamm_net_client::connector::parse_address;
+use klamm_net_client::klamm_client::ClusterConfig;
 use klamm_streams_core::ErrorHandler;
 use klamm_streams_runtime::{Endpoint, Guarantee, RegistrySettings, ThreadConfig};
 
@@ -22,15 +23,17 @@ const HTTP: &str = "klamm.http.";
 const CLIENT_PREFIXES: [&str; 6] =
     ["consumer.", "main.consumer.", "producer.", "restore.consumer.", "global.consumer.", "admin."];
 /// Keys that have no effect here, and why.
-const IGNORED: [(&str, &str); 10] = [
+const IGNORED: [(&str, &str); 12] = [
     ("acks", "records are always written with acks=all"),
     ("default.key.serde", "serdes are chosen in the topology"),
     ("default.value.serde", "serdes are chosen in the topology"),
     ("enable.auto.commit", "the application commits its offsets"),
+    ("enable.idempotence", "the producer is always idempotent"),
     ("group.id", "application.id is the group id"),
     ("heartbeat.interval.ms", "set the group's streams.heartbeat.interval.ms on the broker"),
     ("max.poll.records", "the number adapts to the speed of processing"),
     ("num.standby.replicas", "set the group's streams.num.standby.replicas on the broker"),
+    ("retries", "delivery.timeout.ms limits the retries"),
     ("session.timeout.ms", "set the group's streams.session.timeout.ms on the broker"),
     ("transactional.id", "each thread has its own"),
 ];
@@ -215,7 +218,11 @@ impl Values {
         };
         let properties = ClientProperties::read_with(None, &common, &mut say)?;
         let mut with = |own: &Pairs| {
-            ClientProperties::read_with(None, own, &mut say)?;
+            let mut connection = ClusterConfig::default();
+            ClientProperties::read_with(None, own, &mut say)?.cluster(&mut connection)?;
+            if connection != ClusterConfig::default() {
+                say("client.id and the settings of connections have no effect with the prefix of a client");
+            }
             ClientProperties::given([&common[..], own].concat())
         };
         with(&consumer)?.consumer(&mut thread.consumer)?;

@@ -118,6 +118,12 @@ impl Router {
                 Ok(Message::Answer(id, answer)) => self.on_answer(cx, thread, id, answer),
                 Err(_) => {}
             },
+            // Another thread may halt before it answers, and an open request would delay the shutdown.
+            Input::Drain => {
+                for job in std::mem::take(&mut self.jobs).into_values() {
+                    job.reply(cx, Err(QueryError::Unavailable("the instance is stopping".into())));
+                }
+            }
             _ => {}
         }
         while let Some((QueryId(id), answer)) = thread.answer() {
