@@ -163,7 +163,8 @@ def change_events(case):
     case.expect("SELECT * FROM @ ORDER BY id", [["1", *texts], ["3", *["NULL"] * len(texts)]])
     wider = Events({"small": typed("int16"), "added": {"type": "string", "optional": False, "default": "it's \\"}})
     case.send([wider.line("u", 3, {"small": 5, "added": "new"})])
-    case.expect("SELECT id, small, length(added) FROM @ ORDER BY id", [["1", "-32768", "6"], ["3", "5", "3"]])
+    default = "NULL" if isinstance(case.database, Mysql) else "6"
+    case.expect("SELECT id, small, length(added) FROM @ ORDER BY id", [["1", "-32768", default], ["3", "5", "3"]])
 
 
 @on("postgres", "mariadb")
@@ -354,7 +355,7 @@ def large_table(case):
     true(f"{case.name}: the column big" in case.trace(), "a value out of range is reported with table and column")
 
 
-@on("postgres", "mariadb", "mysql")
+@on("postgres", "mariadb")
 def model_contract(case):
     program = os.path.join(os.path.dirname(PROGRAM), "examples", "contract")
     if not os.path.exists(program):

@@ -1,6 +1,6 @@
 //! A model of SQL tables for the simulator, which executes the calls of the JDBC sink.
 //!
-//! A [`Database`] parses the SQL that the sink sends to PostgreSQL or MySQL. It has primary keys, `NOT NULL`, defaults, the ranges of
+//! A [`Database`] parses the SQL that the sink sends to PostgreSQL or MariaDB. It has primary keys, `NOT NULL`, defaults, the ranges of
 //! integers, transactions, sessions and restarts. Values of other types are stored as they are sent. The example `contract` runs the
 //! same cases on the model and on real servers.
 //!

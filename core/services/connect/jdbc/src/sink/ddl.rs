@@ -112,7 +112,9 @@ impl Ddl<'_> {
     fn default(&self, schema: &Schema, kind: &str) -> Option<String> {
         let (dialect, zone) = (self.dialect(), &self.options.connection.zone);
         let class = Class::parse(dialect, kind);
-        if dialect == Dialect::MySql && (kind == "longtext" || matches!(class, Class::Json | Class::Bits)) {
+        // Unlike MariaDB, MySQL has no literal defaults for long text.
+        let lacks_default = kind == "longtext" && !self.session.is_mariadb();
+        if dialect == Dialect::MySql && (lacks_default || matches!(class, Class::Json | Class::Bits)) {
             return None;
         }
         let mut encoder = Encoder { dialect, zone, has_rounded: false };

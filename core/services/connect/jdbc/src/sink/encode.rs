@@ -62,6 +62,8 @@ impl Encoder<'_> {
             (_, Value::Null) => Ok(Param::Null),
             (Class::Integer, _) => integer(datum),
             (Class::Decimal(size), _) => decimal(datum, *size),
+            // MariaDB's JSON is text with a check, which the placeholder of an unchanged value must pass.
+            (Class::Text(None), _) if datum.semantic == Semantic::Json => json_value(datum),
             (Class::Text(length), _) => limited(text(datum)?, *length),
             (Class::Json, _) => json_value(datum),
             (Class::Date | Class::Time(_) | Class::LocalTimestamp(_) | Class::Instant(_), _) => {
@@ -403,6 +405,12 @@ mod tests {
             ("bit(11)", bits, Value::Bytes(vec![1, 2].into()), "01000000001"),
             ("text[]", None, Value::Array(vec!["a\"\\,".into(), Value::Null]), r#"{"a\"\\,",NULL}"#),
             ("jsonb[]", None, Value::Array(vec![Value::Array(vec![Value::Int8(1)])]), r#"{"[1]"}"#),
+            (
+                "longtext",
+                named(Kind::String, "data.Json"),
+                "__debezium_unavailable_value".into(),
+                "\"__debezium_unavailable_value\"",
+            ),
             ("jsonb", None, "12".into(), "\"12\""),
             ("jsonb", None, Value::Map(vec![("a".into(), Value::Null)]), r#"{"a":null}"#),
             ("double precision", None, Value::Float64(f64::NEG_INFINITY), "-Infinity"),

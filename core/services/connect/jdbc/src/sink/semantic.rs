@@ -18,6 +18,7 @@ pub(super) enum Semantic {
     MicroDuration,
     VariableScaleDecimal,
     Bits,
+    Json,
 }
 
 /// A temporal value, in nanoseconds.
@@ -50,6 +51,7 @@ impl Semantic {
             "time.MicroDuration" => Self::MicroDuration,
             "data.VariableScaleDecimal" => Self::VariableScaleDecimal,
             "data.Bits" => Self::Bits,
+            "data.Json" => Self::Json,
             _ => Self::None,
         }
     }
