@@ -55,7 +55,7 @@ impl Application {
         plan.subtopologies.iter().flat_map(|subtopology| subtopology.sinks.iter().cloned()).collect()
     }
 
-    /// A producer for each input topic, and two or three instances, of which all but one start later.
+    /// A producer for each input topic, and up to three instances, of which all but one start later.
     pub(crate) fn start(
         &self,
         stage: &mut Stage,
@@ -72,7 +72,7 @@ impl Application {
             }
             processes.push(source.process(stage));
         }
-        for index in 0..stage.draw().between(2, 3) {
+        for index in 0..*stage.draw().random.pick(&[1, 2, 2, 3, 3]) {
             let name = Str::from(format!("instance-{index}"));
             let instance = Instance::new(name.clone(), self.topology.clone(), config.clone(), board.clone());
             let start_ms = stage.draw().between(0, if index == 0 { 0 } else { 4_000 });
@@ -109,7 +109,7 @@ pub(crate) fn draw_config(stage: &mut Stage, guarantee: Guarantee) -> ThreadConf
     config.max_task_idle_ms = *draw.random.pick(&[-1, 0, 0, 0, 200]);
     config.task.budget.memory_bytes = *draw.random.pick(&[2 << 10, 32 << 20]);
     config.producer.linger_ms = *draw.random.pick(&[0, 5, 100]);
-    config.producer.transaction_timeout_ms = draw.between(2_000, 6_000);
+    config.producer.transaction_timeout_ms = *draw.random.pick(&[2_000, 2_000, 5_000, 10_000]);
     config.checkpoint_interval_ms = *draw.random.pick(&[50, 500, 3_000]);
     config.purge_interval_ms = draw.between(300, 5_000);
     config.cleanup_delay_ms = *draw.random.pick(&[500, FOREVER_MS]);

@@ -40,6 +40,7 @@ mod simulation;
 mod workload;
 
 pub use klamm_sim_host::Failure;
+pub use klamm_streams_runtime::{Guarantee, ThreadConfig};
 
 pub use check::Expect;
 pub use simulation::StreamsSimulation;

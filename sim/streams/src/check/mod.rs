@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use klamm_common::types::TopicPartition;
-use klamm_service::{Halt, Str};
+use klamm_service::{Event, Halt, Level, Str};
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, Time};
 use klamm_streams_core::{Plan, Subtopology};
 use klamm_streams_runtime::{Guarantee, TaskId, ThreadConfig};
@@ -74,6 +74,8 @@ pub(crate) struct StreamsChecker {
     /// When to look again, and what was unfinished at the last look.
     next_look: (Time, String),
     differs_since: Option<Time>,
+    /// It often explains why processing does not finish.
+    last_warning: Option<String>,
 }
 
 impl Checker for StreamsChecker {
@@ -101,6 +103,10 @@ impl Checker for StreamsChecker {
                 });
             }
         }
+        if let Observation::Event(event @ Event { level: Level::Warn, .. }) = observation {
+            self.last_warning =
+                Some(format!("; the last warning was from {origin} at {}: {event}", stage.now()));
+        }
         self.logs.save_purged(stage);
         self.maybe_start_instances(stage);
         self.members.observe(stage, Thread(origin.clone(), task), observation);
@@ -111,7 +117,7 @@ impl Checker for StreamsChecker {
         if stage.now() >= self.next_look.0 {
             self.next_look = (stage.now().after_ms(LOOK_MS), self.look(stage).err()?);
         }
-        Some(self.next_look.1.clone())
+        Some(self.next_look.1.clone() + self.last_warning.as_deref().unwrap_or_default())
     }
 }
 
@@ -132,6 +138,7 @@ impl StreamsChecker {
             logs: Logs::default(),
             next_look: Default::default(),
             differs_since: None,
+            last_warning: None,
         }
     }
 

@@ -14,7 +14,7 @@ use crate::check::Expect;
 
 type Configure = dyn Fn(&mut ThreadConfig) + Send + Sync;
 
-/// Runs a topology on two or three simulated instances and on simulated brokers, under faults, for many seeds. The
+/// Runs a topology on up to three simulated instances and on simulated brokers, under faults, for many seeds. The
 /// [crate documentation](crate) has an example, and says how a run is judged.
 ///
 /// | environment variable | effect |
@@ -107,6 +107,7 @@ impl StreamsSimulation {
     }
 
     /// Changes the settings that each seed has drawn, for example to add error handlers or to turn the record cache off.
+    /// Only [`Self::guarantee`] sets the guarantee.
     #[must_use]
     pub fn configure(self, configure: impl Fn(&mut ThreadConfig) + Send + Sync + 'static) -> Self {
         Self { configure: Arc::new(configure), ..self }
