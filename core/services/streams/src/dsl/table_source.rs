@@ -70,7 +70,9 @@ impl<K: Data, V: Data> KStream<K, V> {
         let name = self.base.name(graph, PREFIX);
         let materialized = materialized.or_serdes(&self.base.serdes);
         let store = TypedStore::key_value(graph, &materialized, PREFIX);
-        let parent = self.partitioned(graph, &name, false, materialized.serdes.clone());
+        // As in Java, a later join of this stream does not share the table's repartition topic.
+        let unshared = Self::new(self.base.clone(), self.needs_repartition);
+        let parent = unshared.partitioned(graph, &name, false, materialized.serdes.clone());
         add_table(graph, name, parent.base, store, materialized.demands_store())
     }
 }
