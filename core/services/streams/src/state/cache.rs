@@ -74,18 +74,22 @@ impl RecordCache {
         }
     }
 
-    /// The updates that change something, in the order of their last write.
+    /// The updates, in the order of their last write.
     pub(super) fn take(&mut self) -> Vec<Flushed> {
         let mut updates = std::mem::take(&mut self.updates);
         self.positions.clear();
         self.bytes = 0;
-        updates.retain(|update| update.new.is_some() || update.old.is_some());
         updates.sort_by_cached_key(|update| update.last_write);
         updates
     }
 }
 
 impl Flushed {
+    /// Whether the key was absent before, and is absent now.
+    pub(super) fn is_void(&self) -> bool {
+        self.new.is_none() && self.old.is_none()
+    }
+
     fn size(&self) -> usize {
         let values = self.new.iter().chain(&self.old).map(Blob::heap_bytes).sum::<usize>();
         let header = |(name, value): &Header| {

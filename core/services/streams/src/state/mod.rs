@@ -33,7 +33,6 @@ pub use cache::Flushed;
 pub use changelog::ChangelogRecord;
 pub use key_value::{KeyValueBytes, Put};
 pub use spec::{Budget, StoreId, StoreKind, StoreSpec};
-pub use versioned::Version;
 pub use window::{Keys, Window, WindowBytes, WindowEntry, WindowQuery};
 
 use cache::RecordCache;
@@ -124,19 +123,9 @@ impl State {
         self.cache_bytes > self.cache_bytes_max
     }
 
-    /// The size of the record cache.
-    pub fn cache_bytes(&self) -> usize {
-        self.cache_bytes
-    }
-
     /// The size of the entries in memory.
     pub fn memory_bytes(&self) -> usize {
         self.storage.used()
-    }
-
-    /// The size of the entries that [`Self::persist`] has to write, and that cannot leave memory before.
-    pub fn dirty_bytes(&self) -> usize {
-        self.storage.dirty()
     }
 
     /// Whether changed entries fill most of the memory limit, so that the task should commit and persist now.
@@ -151,7 +140,8 @@ impl State {
         self.cache_bytes -= store.cache.bytes();
         let mut updates = store.cache.take();
         for update in &mut updates {
-            if store.spec.logged {
+            // Any write to a windowed store advances its time, which a restore must repeat.
+            if store.spec.logged && (store.spec.kind.is_windowed() || !update.is_void()) {
                 let (key, value) = (update.key.clone(), update.new.clone());
                 self.changelog.push(ChangelogRecord::new(id, store.spec.kind, key, value, update.timestamp));
             }
@@ -159,6 +149,7 @@ impl State {
                 (update.key, update.window) = (key.into(), window);
             }
         }
+        updates.retain(|update| !update.is_void());
         updates
     }
 

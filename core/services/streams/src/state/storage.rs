@@ -121,10 +121,6 @@ impl Storage {
         self.usage.all
     }
 
-    pub(super) fn dirty(&self) -> usize {
-        self.usage.dirty
-    }
-
     pub(super) fn is_mostly_dirty(&self) -> bool {
         self.usage.dirty > self.limit / 8 * 7
     }

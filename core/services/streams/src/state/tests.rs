@@ -66,7 +66,7 @@ impl Bench {
         if event > 1 {
             self.state.persist(&mut self.disk).unwrap();
             self.persisted = self.changelog.len();
-            assert_eq!(self.state.dirty_bytes(), 0);
+            assert!(!self.state.needs_persist());
             assert!(self.state.memory_bytes() <= self.budget.memory_bytes);
             return;
         }
@@ -158,7 +158,7 @@ fn the_record_cache_merges_updates_in_the_order_of_their_last_write() {
     let flushed: Vec<_> = bench.state.flush(ID).iter().map(shown).collect();
     assert_eq!(flushed, [r#"b"b" None Some(b"2") 2"#, r#"b"a" Some(b"0") Some(b"4") 4"#]);
     assert_eq!(bench.state.drain_changelog().len(), 2);
-    assert_eq!(bench.state.cache_bytes(), 0);
+    assert_eq!(bench.state.cache_bytes, 0);
 }
 
 /// The key, the time and the tie.
@@ -217,8 +217,10 @@ fn window_and_session_stores_equal_a_map_without_the_expired_entries() {
     let window = |duplicates| StoreKind::Window { size: 10, retention, duplicates };
     for seed in 0..SEEDS {
         let kind = [window(false), window(true), StoreKind::Session { retention }][seed as usize / 3 % 3];
-        let mut bench =
-            Bench::new(seed, StoreSpec { time_index: seed % 2 == 0, ..StoreSpec::new("s", kind) });
+        let mut bench = Bench::new(
+            seed,
+            StoreSpec { time_index: seed % 2 == 0, cached: seed % 2 == 1, ..StoreSpec::new("s", kind) },
+        );
         let (mut model, mut observed) = (Rows::new(), -1);
         for step in 0..STEPS as i64 {
             let (key, value, time) =
@@ -279,10 +281,6 @@ fn a_versioned_store_equals_the_full_history_and_forgets_the_rest() {
                 version.filter(|_| as_of >= observed - history || version == versions.last_key_value());
             let expected = version.and_then(|(time, value)| Some((value.clone()?, *time)));
             assert_eq!(bench.key_value().get_as_of(&key, as_of).unwrap().map(plain), expected, "seed {seed}");
-            if as_of >= observed - history {
-                let found = bench.key_value().versions(&key, as_of, as_of).unwrap();
-                assert!(found.iter().map(|version| (version.value.to_vec(), version.timestamp)).eq(expected));
-            }
         }
         bench.key_value().put(b"last", Some(b""), 1 << 40).unwrap();
         bench.state.persist(&mut bench.disk).unwrap();

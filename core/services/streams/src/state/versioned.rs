@@ -15,18 +15,6 @@ const TOMBSTONE: i64 = 0;
 const VALUE: i64 = 1;
 const PRUNED_PER_PAGE: usize = 256;
 
-/// A value that a key has had.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Version {
-    /// The serialized value.
-    pub value: Blob,
-    /// The time from which it is valid.
-    pub timestamp: i64,
-    /// The timestamp of the next version or tombstone, if there is one.
-    pub valid_to: Option<i64>,
-}
-
 impl KeyValueBytes<'_> {
     /// The value that a key had at a time. Before the history, only the latest value can be found.
     /// A store without versions returns its latest value for every time.
@@ -41,23 +29,6 @@ impl KeyValueBytes<'_> {
         }
         let version = self.history(key, (i64::MIN, time), Direction::Backward, 1)?.pop();
         Ok(version.and_then(|(timestamp, value)| Some(Stamped { value: value?, timestamp })))
-    }
-
-    /// The versions of a key that were valid at some time from `from` to `to`, oldest first.
-    /// Versions that were superseded before the history are omitted.
-    pub fn versions(&mut self, key: &[u8], from: i64, to: i64) -> Result<Vec<Version>> {
-        let mut all = self.history(key, (i64::MIN, i64::MAX), Direction::Forward, usize::MAX)?;
-        all.extend(self.get(key)?.map(|latest| (latest.timestamp, Some(latest.value))));
-        let from = match self.state.spec(self.id).kind {
-            StoreKind::Versioned { history } => from.max(self.horizon(history)),
-            _ => from,
-        };
-        let versions = all.iter().enumerate().filter_map(|(at, (timestamp, value))| {
-            let valid_to = all.get(at + 1).map(|next| next.0);
-            let overlaps = *timestamp <= to && valid_to.is_none_or(|end| end > from);
-            Some(Version { value: value.clone().filter(|_| overlaps)?, timestamp: *timestamp, valid_to })
-        });
-        Ok(versions.collect())
     }
 
     pub(super) fn put_version(
