@@ -127,8 +127,10 @@ def equal_values():
     server().sql(f"CREATE DATABASE types; USE types; CREATE TABLE items (id INT PRIMARY KEY, exact FLOAT DEFAULT 1.2345678, {COLUMNS}); "
                  f"CREATE TABLE source (id INT PRIMARY KEY, {COLUMNS}); {rows('source', 1)} ALTER TABLE source ADD exact FLOAT DEFAULT 1.2345678 AFTER id; "
                  "INSERT INTO items SELECT * FROM source")
-    json_columns = ",".join(rf"types\.items\.{row[0]}" for row in server().sql("SHOW COLUMNS FROM types.items WHERE Type = 'json'"))
-    with connector("types", config("types", column_exclude_list=json_columns, tombstones_on_delete="false")):
+    # As in Debezium, their text differs in spaces or in trailing zeros.
+    differing = server().sql("SHOW COLUMNS FROM types.items WHERE Type = 'json' OR Type LIKE 'timestamp(%'")
+    excluded = ",".join(rf"types\.items\.{row[0]}" for row in differing)
+    with connector("types", config("types", column_exclude_list=excluded, tombstones_on_delete="false")):
         changes("types", 3)
         server().sql("DELETE FROM types.items")
         values = [record["value"] for record in changes("types", 6)]

@@ -9,7 +9,7 @@ TABLES = ["shop.public.orders", "shop.public.orders_2", "1-db.inventory.Order_It
 MICROS = {"type": "int64", "optional": True, "name": "io.debezium.time.MicroTimestamp", "version": 1}
 
 
-def field(name: str, kind: str, optional: bool = True, **more: Json) -> Json:
+def field(name: str, kind: str, optional: bool = True, /, **more: Json) -> Json:
     """A field of a struct."""
     return {"field": name, "type": kind, "optional": optional, **more}
 

@@ -173,11 +173,12 @@ pub(super) fn accepts(key: &str) -> bool {
         || tls_property(key).is_some()
 }
 
-/// Debezium gives its driver all keys under `database.` and `driver.`. Only those for TLS have an effect on the events or on security.
+/// Debezium gives its driver all keys under `database.` and `driver.`. Only those for encryption have an effect on the events or on security.
 fn tls_property(key: &str) -> Option<&str> {
     let name = key.strip_prefix("database.").or_else(|| key.strip_prefix("driver."))?;
-    let is_for_tls =
-        ["ssl", "tls", "certificate"].iter().any(|word| name.to_ascii_lowercase().contains(word));
+    let is_for_tls = ["ssl", "tls", "certificate", "publickey"]
+        .iter()
+        .any(|word| name.to_ascii_lowercase().contains(word));
     (is_for_tls && !name.contains('.')).then_some(name)
 }
 

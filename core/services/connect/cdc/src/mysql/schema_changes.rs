@@ -4,6 +4,7 @@ use klamm_connect_api::{Data, Error, Field, Kind, Record, Schema, Value};
 use klamm_wire::Str;
 
 use super::catalog::{Catalog, Outcome};
+use super::cells::big_endian;
 use super::definition::{ColumnDefinition, DataType, Literal, TableDefinition};
 use super::history::Entry;
 use super::output::{Output, Provenance, text};
@@ -67,7 +68,7 @@ impl SchemaChanges {
         let key = Data::new(self.key.clone(), Value::Struct(vec![Value::String(database.clone())]));
         let value = Data::new(self.value.clone(), Value::Struct(value));
         let mut record = Record::new(out.setup.options.prefix.clone(), key, value);
-        record.partition = Some(0);
+        (record.partition, record.headers) = (Some(0), out.emitter.context.clone());
         out.records.push(out.emitter.wrap(record));
         Ok(())
     }
@@ -131,6 +132,9 @@ fn column_value(column: &ColumnDefinition, position: i32) -> Value {
     let labels: Vec<Value> = column.labels.iter().map(quoted).collect();
     let default = match &column.default {
         Some(Literal::Text(text)) => Value::String(text.clone()),
+        Some(Literal::Binary(bytes)) if column.kind == DataType::Bit => {
+            Value::String(format!("{:b}", big_endian(bytes)).into())
+        }
         _ => Value::Null,
     };
     Value::Struct(vec![
@@ -161,6 +165,7 @@ fn jdbc_type(column: &ColumnDefinition) -> i32 {
         DataType::Integer(_) | DataType::Year => 4,
         DataType::Boolean => 16,
         DataType::Float => 6,
+        DataType::Double if column.spelling == "FLOAT" => 6,
         DataType::Double => 8,
         DataType::Decimal if column.spelling == "NUMERIC" => 2,
         DataType::Decimal => 3,
@@ -169,6 +174,8 @@ fn jdbc_type(column: &ColumnDefinition) -> i32 {
         DataType::Time => 92,
         DataType::DateTime => 93,
         DataType::Timestamp => 2014,
+        DataType::Char if column.spelling.starts_with('N') => -15,
+        DataType::VarChar if column.spelling.starts_with('N') => -9,
         DataType::Char | DataType::Enum | DataType::Set => 1,
         DataType::VarChar | DataType::Text => 12,
         DataType::Binary => -2,

@@ -105,7 +105,7 @@ impl Codec {
             DataType::Set => types::enumeration(&labels()).with_name(Some("io.debezium.data.EnumSet".into())),
             DataType::Json => types::json(),
             DataType::Point => types::point(),
-            DataType::Geometry => types::geometry(),
+            DataType::Geometry => geometry_schema(),
             DataType::Vector => return Err(unsupported("type", column.spelling)),
         })
     }
@@ -121,7 +121,9 @@ impl Codec {
             }
             Literal::Binary(bytes) => Cell::of_text(&self.column, bytes)?,
         };
-        self.value(cell).ok()
+        // For a TIMESTAMP, the epoch is the zero value.
+        let is_zero = matches!(cell, Cell::Civil(date, 0) if self.column.kind == DataType::Timestamp && date.days() == 0);
+        self.value(if is_zero { Cell::Instant(0) } else { cell }).ok()
     }
 
     fn value(&self, cell: Cell<'_>) -> Result<Value, String> {
@@ -145,9 +147,11 @@ impl Codec {
             }
             (_, Cell::Bytes(bytes)) => modes.binary.value(Bytes::copy_from_slice(bytes)),
             (_, Cell::Civil(date, _)) if date.month == 0 || date.day == 0 => self.zero_date()?,
-            (_, Cell::Civil(date, time)) => self.instant(self.days(date)? * DAY_MICROS + time)?,
+            (_, Cell::Civil(date, time)) => {
+                self.instant(self.days(date)? * DAY_MICROS + time, Fraction::Shortest)?
+            }
             (_, Cell::Instant(0)) => self.zero_date()?,
-            (_, Cell::Instant(micros)) => self.instant(micros)?,
+            (_, Cell::Instant(micros)) => self.instant(micros, Fraction::Digits(column.precision()))?,
         })
     }
 
@@ -157,7 +161,8 @@ impl Codec {
 
     fn integer_kind(&self, size: u8) -> Kind {
         match (size, self.column.is_unsigned) {
-            (1, _) | (2, false) => Kind::Int16,
+            (1, false) => Kind::Int8,
+            (1, true) | (2, false) => Kind::Int16,
             (2 | 3, _) | (4, false) => Kind::Int32,
             (8, true) if self.modes.has_precise_unsigned => Kind::Decimal { precision: Some(20), scale: 0 },
             _ => Kind::Int64,
@@ -168,6 +173,7 @@ impl Codec {
         let column = &self.column;
         Ok(match (column.kind, number) {
             (DataType::Integer(size), _) => match self.integer_kind(size) {
+                Kind::Int8 => Value::Int8(number.try_into().map_err(|_| INVALID)?),
                 Kind::Int16 => Value::Int16(number.try_into().map_err(|_| INVALID)?),
                 Kind::Int32 => Value::Int32(number.try_into().map_err(|_| INVALID)?),
                 Kind::Int64 => Value::Int64(
@@ -216,15 +222,15 @@ impl Codec {
 
     /// As in Debezium: null if the column allows it, and else the epoch.
     fn zero_date(&self) -> Result<Value, String> {
-        if self.column.is_optional { Ok(Value::Null) } else { self.instant(0) }
+        if self.column.is_optional { Ok(Value::Null) } else { self.instant(0, Fraction::Shortest) }
     }
 
-    fn instant(&self, micros: i64) -> Result<Value, String> {
-        let precision = self.column.precision();
+    /// As in Debezium, a `TIMESTAMP` has trailing zeros only if it comes from the binlog.
+    fn instant(&self, micros: i64, fraction: Fraction) -> Result<Value, String> {
         match self.column.kind {
             DataType::Date => self.modes.time.date().value(micros.div_euclid(DAY_MICROS)),
-            DataType::DateTime => self.modes.time.timestamp(precision).value(micros),
-            _ => Ok(Value::String(debezium::iso_instant(micros, Fraction::Digits(precision)).into())),
+            DataType::DateTime => self.modes.time.timestamp(self.column.precision()).value(micros),
+            _ => Ok(Value::String(debezium::iso_instant(micros, fraction).into())),
         }
     }
 
@@ -240,8 +246,16 @@ impl Codec {
         Some(Value::Struct(vec![
             Value::Bytes(Bytes::copy_from_slice(wkb)),
             srid.map_or(Value::Null, Value::Int32),
+            Value::Null,
         ]))
     }
+}
+
+/// The field `extensions` is always null for MySQL.
+fn geometry_schema() -> Schema {
+    let (base, text) = (types::geometry(), Schema::new(Kind::String));
+    let extensions = debezium::optional("extensions", Kind::Map(text.clone(), text));
+    base.with_kind(Kind::Struct([&base.fields()[..2], &[extensions]].concat())).with_version(Some(2))
 }
 
 fn unsupported(what: &str, name: &str) -> String {

@@ -18,8 +18,9 @@ fn codec(kind: &str) -> Codec {
 
 #[test]
 fn the_binlog_and_a_query_give_the_same_value() {
-    let cases: [(&str, &[u8], &str, Value); 7] = [
+    let cases: [(&str, &[u8], &str, Value); 8] = [
         ("TIME(2)", &[0x7f, 0xff, 0xfe, 0xf6], "-00:00:01.10", Value::Int64(-1_100_000)),
+        ("TINYINT", &[0x80], "-128", Value::Int8(-128)),
         ("MEDIUMINT", &[0, 0, 0x80], "-8388608", Value::Int32(-8_388_608)),
         ("DATE", &[0, 0, 0], "0000-00-00", Value::Null),
         ("TIMESTAMP(1)", &[0, 0, 0, 1, 50], "1970-01-01 00:00:01.5", "1970-01-01T00:00:01.5Z".into()),
@@ -35,6 +36,14 @@ fn the_binlog_and_a_query_give_the_same_value() {
             "{kind}"
         );
     }
+}
+
+#[test]
+fn current_timestamp_is_the_epoch_and_no_default_of_an_optional_timestamp() {
+    let default = |kind| codec(kind).describe().schema.unwrap().default_value().cloned();
+    assert_eq!(default("TIMESTAMP NOT NULL DEFAULT NOW()"), Some("1970-01-01T00:00:00Z".into()));
+    assert_eq!(default("TIMESTAMP NULL DEFAULT NOW()"), None);
+    assert_eq!(default("DATETIME NULL DEFAULT NOW()"), Some(Value::Int64(0)));
 }
 
 #[test]
