@@ -83,7 +83,8 @@ pub(crate) struct Emitter {
     origin: [Str; 3],
     /// `None` for a skipped operation.
     codes: [Option<Str>; 5],
-    context: Vec<Header>,
+    /// The headers of `extended.headers.enabled`.
+    pub(crate) context: Vec<Header>,
     has_tombstones: bool,
     skips_unchanged: bool,
     heartbeats: Channel,
