@@ -65,8 +65,12 @@ def offset(url, name):
     return found[0]["offset"] if found else {}
 
 
+def await_streaming(name):
+    until(lambda: (found := offset(worker().url, name)) and found.get("snapshot_completed", True), "the snapshot is committed", pause=0.1)
+
+
 def stop(name):
-    until(lambda: offset(worker().url, name), "an offset is committed")
+    await_streaming(name)
     request("PUT", f"{worker().url}/connectors/{name}/stop", status=204)
     until(lambda: slot(name, "active") == "f" and not owners(worker().url, name), "the slot is released")
 
@@ -188,10 +192,10 @@ def tls_and_passwords():
 def snapshot_modes():
     expected = {"no_data": [("c", 2), ("c", 3)], "initial": [("r", 1), ("c", 2), ("c", 3)]}
     for mode in ("no_data", "initial", "always"):
-        items(mode + "_")
-        name = mode + "_"
+        name = f"mode_{mode}"
+        items(name)
         put(worker().url, name, config(name, snapshot_mode=mode, heartbeat_interval_ms=100))
-        until(lambda: "lsn_commit" in offset(worker().url, name), "the task streams")
+        await_streaming(name)
         server().sql(f"INSERT INTO {name}.items VALUES (2)")
         changes(name, 1 + (mode != "no_data"))
         stop(name)
@@ -278,7 +282,7 @@ def server_shutdown():
 def invalidated_slot():
     with Postgres({"max_slot_wal_keep_size": "1MB"}) as tight:
         put(worker().url, "tight", capture(tight, "tight"))
-        until(lambda: offset(worker().url, "tight").get("snapshot_completed", True) and offset(worker().url, "tight"), "the task streams")
+        await_streaming("tight")
         request("PUT", f"{worker().url}/connectors/tight/stop", status=204)
         until(lambda: tight.sql("SELECT pg_logical_emit_message(false, 'p', ''), pg_switch_wal(); CHECKPOINT; "
                                 "SELECT wal_status FROM pg_replication_slots")[-1] == ["lost"], "the slot is invalidated", pause=0.5)
