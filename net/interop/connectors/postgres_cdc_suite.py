@@ -1,5 +1,6 @@
 """Change data capture from a real PostgreSQL server."""
 
+import contextlib
 import functools
 import os
 import signal
@@ -235,17 +236,23 @@ def crashes_under_load():
     items("busy", 3_000)
     script = write("busy.sql", "\\set id random(1, 3000)\nUPDATE busy.items SET n = n + 1 WHERE id = :id;\n")
 
+    @contextlib.contextmanager
     def load():
-        return subprocess.Popen([f"{server().programs}/pgbench", "-n", "-f", script, "-c", "3", "-t", "150", "-R", "300", "-h", server().directory,
-                                 "-p", str(server().port), "-U", server().user, server().database], stdout=subprocess.DEVNULL)
+        command = [f"{server().programs}/pgbench", "-n", "-f", script, "-c", "3", "-T", "300", "-R", "50", "-h", server().directory,
+                   "-p", str(server().port), "-U", server().user, server().database]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            try:
+                yield
+            finally:
+                process.kill()
 
     with start_worker("busy") as first:
         with load():
             put(first.url, "busy", config("busy"))
-            changes("busy", 3_000)
-        server().restart()
+            count = len(changes("busy", 3_050))
+            server().restart()
         with load():
-            changes("busy", 3_500)
+            changes("busy", count + 200)
             first.kill()
     with start_worker("busy"):
         server().sql("INSERT INTO busy.items VALUES (0, 0)")

@@ -2,7 +2,6 @@
 
 #![forbid(unsafe_code)]
 
-#[allow(dead_code, unused_imports)]
 mod debezium;
 pub mod mysql;
 pub mod postgres;

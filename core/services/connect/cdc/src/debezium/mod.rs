@@ -16,7 +16,7 @@ pub(crate) mod types;
 
 pub(crate) use calendar::{Civil, DAY_MICROS, Fraction, iso_instant, iso_time};
 pub(crate) use emitter::{Change, Emitter, optional, required, source_schema, transaction_field};
-pub(crate) use filter::{Filter, Patterns};
+pub(crate) use filter::Filter;
 pub(crate) use options::{Options, SnapshotMode};
 pub(crate) use snapshot::SnapshotRecords;
 pub(crate) use table::{Column, SourceType, Table, TableId};

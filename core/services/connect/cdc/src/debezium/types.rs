@@ -36,11 +36,20 @@ pub(crate) fn bits(length: i64) -> Schema {
         .with_parameters(vec![("length".into(), length.to_string().into())])
 }
 
-/// Its values are WKB and an optional SRID.
+/// Its values are WKB, an optional SRID, and extensions that are null for these types.
 pub(crate) fn geometry() -> Schema {
+    let text = Schema::new(Kind::String);
+    let mut fields = geography().fields().to_vec();
+    fields.push(Field::new("extensions", Schema::optional(Kind::Map(text.clone(), text))));
+    let schema = named(Kind::Struct(fields), "io.debezium.data.geometry.Geometry");
+    schema.with_version(Some(2)).with_doc(Some("Geometry".into()))
+}
+
+/// Its values are WKB and an optional SRID.
+pub(crate) fn geography() -> Schema {
     let fields =
         vec![Field::new("wkb", Schema::new(Kind::Bytes)), Field::new("srid", Schema::optional(Kind::Int32))];
-    named(Kind::Struct(fields), "io.debezium.data.geometry.Geometry").with_doc(Some("Geometry".into()))
+    named(Kind::Struct(fields), "io.debezium.data.geometry.Geography").with_doc(Some("Geography".into()))
 }
 
 /// Its values come from [`point_value`].

@@ -46,6 +46,7 @@ pub(crate) enum Codec {
     IntervalText,
     Point,
     Geometry,
+    Geography,
     HstoreJson,
     HstoreMap,
     /// Numbers in square brackets.
@@ -87,7 +88,10 @@ impl Codec {
             Self::IntervalMicros => Value::Int64(valid(Interval::parse(text).and_then(Interval::micros))?),
             Self::IntervalText => string(valid(Interval::parse(text))?.iso()),
             Self::Point => valid(point(text))?,
-            Self::Geometry => geometry(valid(hex(text))?),
+            Self::Geometry | Self::Geography => {
+                let ewkb = valid(hex(text))?;
+                self.spatial(literals::srid(&ewkb), ewkb)
+            }
             Self::HstoreJson | Self::HstoreMap => self.hstore(valid(literals::hstore(text))?),
             Self::Vector(element) => {
                 let numbers =
@@ -119,7 +123,8 @@ impl Codec {
             | Self::Unknown(_)
             | Self::HstoreJson
             | Self::HstoreMap
-            | Self::Geometry => "",
+            | Self::Geometry
+            | Self::Geography => "",
             Self::Bytea(_) => "\\x",
             Self::Date(_) => "1970-01-01",
             Self::Time(_) | Self::TimeTz | Self::IntervalMicros | Self::IntervalText => "00:00:00",
@@ -140,7 +145,7 @@ impl Codec {
                 Value::Bytes(placeholder.clone())
             }
             Self::Text | Self::Uuid | Self::Bytea(_) | Self::Unknown(_) => (*text()).into(),
-            Self::Geometry => Value::Struct(vec![Value::Bytes(placeholder.clone()), Value::Null]),
+            Self::Geometry | Self::Geography => self.spatial(None, placeholder.clone()),
             Self::HstoreJson | Self::HstoreMap => self.hstore(vec![(text(), Some(text()))]),
             Self::Vector(element) | Self::Array(element) if element.is_number() => {
                 let number = |byte: &u8| element.decode(&byte.cast_signed().to_string());
@@ -160,6 +165,12 @@ impl Codec {
             self,
             Self::Int16 | Self::Int32 | Self::Int64 | Self::Float32 | Self::Float64 | Self::Numeric(..)
         )
+    }
+
+    fn spatial(&self, srid: Option<i32>, ewkb: Bytes) -> Value {
+        let mut fields = vec![Value::Bytes(ewkb), srid.map_or(Value::Null, Value::Int32)];
+        fields.extend((*self == Self::Geometry).then_some(Value::Null));
+        Value::Struct(fields)
     }
 
     fn hstore(&self, entries: Vec<(Cow<'_, str>, Element<'_>)>) -> Value {
@@ -235,9 +246,4 @@ fn money(text: &str, scale: i32) -> Option<String> {
 fn point(text: &str) -> Option<Value> {
     let (x, y) = text.strip_prefix('(')?.strip_suffix(')')?.split_once(',')?;
     Some(point_value(x.parse().ok()?, y.parse().ok()?, None))
-}
-
-fn geometry(ewkb: Bytes) -> Value {
-    let srid = literals::srid(&ewkb).map_or(Value::Null, Value::Int32);
-    Value::Struct(vec![Value::Bytes(ewkb), srid])
 }

@@ -176,10 +176,7 @@ impl<'a> Resolver<'a> {
             "tsvector" => (text("Tsvector"), Codec::Text),
             "point" => (types::point(), Codec::Point),
             "geometry" => (types::geometry(), Codec::Geometry),
-            "geography" => {
-                let name = Some("io.debezium.data.geometry.Geography".into());
-                (types::geometry().with_name(name).with_doc(Some("Geography".into())), Codec::Geometry)
-            }
+            "geography" => (types::geography(), Codec::Geography),
             "hstore" if self.settings.is("hstore.handling.mode", "map") => (
                 Schema::new(Kind::Map(Schema::new(Kind::String), Schema::optional(Kind::String))),
                 Codec::HstoreMap,
