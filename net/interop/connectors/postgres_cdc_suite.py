@@ -46,10 +46,10 @@ def items(name, rows=1):
                  f"INSERT INTO {name}.items SELECT id, 0 FROM generate_series(1, {rows}) id")
 
 
-def changes(name, count, table="items"):
+def changes(name, count, table="items", pause=0.1):
     """Waits for `count` records, and returns all."""
     topic = f"{name}.{name}.{table}"
-    until(lambda: len(events(platform().bootstrap, topic)) >= count, f"{topic} has {count} records", pause=0.1)
+    until(lambda: len(events(platform().bootstrap, topic)) >= count, f"{topic} has {count} records", pause=pause)
     return events(platform().bootstrap, topic)
 
 
@@ -249,10 +249,10 @@ def crashes_under_load():
     with start_worker("busy") as first:
         with load():
             put(first.url, "busy", config("busy"))
-            count = len(changes("busy", 3_050))
+            count = len(changes("busy", 3_050, pause=1))
             server().restart()
         with load():
-            changes("busy", count + 200)
+            changes("busy", count + 200, pause=1)
             first.kill()
     with start_worker("busy"):
         server().sql("INSERT INTO busy.items VALUES (0, 0)")
@@ -303,13 +303,15 @@ def invalidated_slot():
 @check("large-transaction", limit=400)
 def large_transaction():
     """The worker's peak memory stays far below the size of a snapshot and of one transaction."""
-    rows, row_bytes = 4_000, 100_000
+    rows, row_bytes = 1_000, 400_000
     insert = f"INSERT INTO large.items SELECT id, repeat('x', {row_bytes}) FROM generate_series"
     server().sql(f"CREATE SCHEMA large; CREATE TABLE large.items (id int PRIMARY KEY, body text); {insert}(1, {rows}) id")
-    with start_worker("large") as own:
+    with start_worker("large", exactly_once=False) as own:
         put(own.url, "large", {**config("large"), "column.truncate.to.9.chars": "large.items.body"})
-        changes("large", rows)
-        server().sql(f"{insert}({rows + 1}, {2 * rows}) id")
+        for count in range(200, 2 * rows + 1, 200):
+            changes("large", count, pause=1)
+            if count == rows:
+                server().sql(f"{insert}({rows + 1}, {2 * rows}) id")
         equal([it["key"]["id"] for it in changes("large", 2 * rows)], list(range(1, 2 * rows + 1)), "the keys")
         with open(f"/proc/{own.process.pid}/status", encoding="ascii") as status:
             peak = next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM:"))
