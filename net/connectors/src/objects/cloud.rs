@@ -28,6 +28,7 @@ pub(super) struct Cloud {
     bucket: String,
     /// What the credentials need.
     permissions: String,
+    lacks_credentials: bool,
 }
 
 impl Cloud {
@@ -61,7 +62,7 @@ impl Cloud {
             }
             _ => return Err(crate::unsupported()),
         };
-        Ok(Self { store, bucket, permissions })
+        Ok(Self { store, bucket, permissions, lacks_credentials: config.backend.lacks_credentials() })
     }
 
     pub(super) async fn request(&self, path: &Path, request: &Request) -> Result<ObjectReply, CallError> {
@@ -115,6 +116,9 @@ impl Cloud {
             request.key(),
             self.bucket
         );
+        // The request that has failed may be the one for credentials.
+        let action = action
+            + if self.lacks_credentials { " with the credentials of the worker's environment" } else { "" };
         let Some(failure) = super::causes(error).find_map(|cause| cause.downcast_ref::<Failure>()) else {
             return CallError::Unknown(format!("{action}: {error}").into());
         };

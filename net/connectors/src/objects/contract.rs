@@ -12,7 +12,7 @@ use klamm_connect_objects::store_config;
 
 use super::*;
 
-/// A JSON object with the keys of a connector that name an empty bucket. `net/interop/connectors/s3-evidence` sets it.
+/// A JSON object with the keys of a connector that name an empty bucket. `net/interop/connectors/s3_suite.py` sets it.
 const SERVER_VARIABLE: &str = "KLAMM_CONTRACT_BUCKET";
 
 enum Subject {
@@ -76,8 +76,9 @@ impl Subject {
         let second = self.put("a/b", "second", Condition::Unchanged(first.clone())).await.unwrap();
         assert_eq!(self.put("a/b", "late", Condition::Unchanged(first)).await, None);
         assert_eq!(self.get("a/b").await, Some(("second".into(), second.clone())));
-        assert_eq!(self.put("a/missing", "x", Condition::Unchanged(second)).await, None);
-        assert_eq!(self.get("a/missing").await, None);
+        // The sink never deletes a journal. Stores differ in this case, but the reply must tell what has happened.
+        let created = self.put("a/missing", "x", Condition::Unchanged(second)).await;
+        assert_eq!(self.get("a/missing").await, created.map(|version| ("x".into(), version)));
 
         let small = self.request(Request::Get { key: "a/b".into(), bytes_max: 5 }).await;
         assert!(matches!(small, Ok(ObjectReply::TooLarge)), "{small:?}");
@@ -143,7 +144,7 @@ async fn a_directory_fulfils_the_contract() {
 }
 
 #[tokio::test]
-#[ignore = "needs a server: net/interop/connectors/s3-evidence runs it"]
+#[ignore = "needs a server: net/interop/connectors/s3_suite.py runs it"]
 async fn a_server_fulfils_the_contract() {
     let config: Config = serde_json::from_str(&std::env::var(SERVER_VARIABLE).unwrap()).unwrap();
     assert!(config["store.url"].starts_with("http://127.0.0.1:"));

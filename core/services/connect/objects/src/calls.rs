@@ -67,7 +67,7 @@ pub enum Condition {
     Always,
     /// The object does not exist.
     Absent,
-    /// The object exists, and has this version.
+    /// The object has this version. If it has been deleted, S3 replies with `Conflict`, but MinIO writes it.
     Unchanged(Version),
 }
 

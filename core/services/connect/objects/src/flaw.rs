@@ -1,6 +1,6 @@
 //! Injected bugs of the sink, with which the simulator shows that its checks detect them.
 //!
-//! Each is one guarded line, and has an effect only in a build with the Cargo feature `flaws`.
+//! Each has an effect only in a build with the Cargo feature `flaws`.
 
 /// An injected bug of the sink.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

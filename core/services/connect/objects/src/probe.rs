@@ -1,7 +1,7 @@
 //! Validates a configuration against its bucket.
 //!
 //! The probe reads an object, and then writes it with a condition that cannot hold. That needs the permissions of a task, and
-//! changes nothing in a store that honours conditions.
+//! changes nothing in S3. MinIO checks a condition only if the object exists, so there an empty object remains.
 
 use klamm_connect_api::remote::{Probe, ProbeStep};
 use klamm_connect_api::{Call, ConfigError, Reply};
@@ -17,7 +17,7 @@ pub(crate) struct BucketProbe {
     bucket_key: &'static str,
     object: Str,
     store: Option<Store>,
-    /// Some servers check a condition only if the object exists, so only a second write is a problem.
+    /// Only a second write shows that the server ignores conditions.
     has_written: bool,
 }
 

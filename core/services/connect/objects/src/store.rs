@@ -18,7 +18,7 @@ pub struct StoreConfig {
     pub backend: Backend,
 }
 
-/// A kind of store. Without credentials, the worker's environment and the cloud's instance metadata provide them.
+/// A kind of store.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Backend {
@@ -35,6 +35,16 @@ pub enum Backend {
     },
     /// A directory of the worker.
     Directory(Location),
+}
+
+impl Backend {
+    /// Whether the worker's environment or the cloud's instance metadata must provide the credentials.
+    pub fn lacks_credentials(&self) -> bool {
+        matches!(
+            self,
+            Self::S3(S3Options { keys: None, .. }) | Self::Gcs(None) | Self::Azure { key: None, .. }
+        )
+    }
 }
 
 /// The settings of an S3 bucket.

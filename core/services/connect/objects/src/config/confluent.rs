@@ -81,7 +81,7 @@ const UNSUPPORTED: &[(&str, &str)] = &[
     ("s3.proxy.url", ""),
     ("s3.credentials.provider.sts.role.arn", ""),
     ("parquet.avro.write-old-list-structure", "false"),
-    ("report.null.values.to.dlq", "true"),
+    ("report.null.values.to.dlq", "false"),
 ];
 
 pub(super) fn keys() -> Vec<ConfigKey> {

@@ -88,12 +88,12 @@ pub(super) fn parse(
     if let Some(key) = s3_key.filter(|_| !matches!(backend, Backend::S3(_))) {
         return Err(invalid(key, "It has an effect only with S3"));
     }
-    if let Some(missing) = missing_credentials(&backend).filter(|_| endpoint.is_some()) {
+    if endpoint.is_some() && backend.lacks_credentials() {
         let reason = format!(
             "It is required with {}: the worker's own credentials are not sent to another server",
             keys.endpoint
         );
-        return Err(invalid(missing, reason));
+        return Err(invalid(credentials_key(&backend), reason));
     }
 
     let is_plain = directory.is_some() || endpoint.as_ref().is_some_and(|url| url.starts_with("http:"));
@@ -108,12 +108,11 @@ pub(super) fn parse(
     Ok(StoreConfig { bucket, endpoint, tls, backend })
 }
 
-fn missing_credentials(backend: &Backend) -> Option<&'static str> {
+fn credentials_key(backend: &Backend) -> &'static str {
     match backend {
-        Backend::S3(S3Options { keys: None, .. }) => Some(ACCESS_KEY),
-        Backend::Gcs(None) => Some(GCS_CREDENTIALS),
-        Backend::Azure { key: None, .. } => Some(AZURE_KEY),
-        _ => None,
+        Backend::Gcs(_) => GCS_CREDENTIALS,
+        Backend::Azure { .. } => AZURE_KEY,
+        _ => ACCESS_KEY,
     }
 }
 

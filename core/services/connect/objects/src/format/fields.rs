@@ -1,5 +1,6 @@
 //! Which parts of a record an object contains: Aiven's `format.output.fields`.
 
+use std::collections::BTreeMap;
 use std::mem::take;
 
 use klamm_connect_api::{Data, Error, Field, Header, Kind, Record, Schema, Value};
@@ -118,7 +119,7 @@ fn headers(headers: Vec<Header>, current: Option<&Schema>) -> Result<(Schema, Va
     });
     let has_bytes = headers.iter().any(|header| matches!(header.data.value, Value::Bytes(_)));
     let kind = if has_bytes || current_kind == Some(&Kind::Bytes) { Kind::Bytes } else { Kind::String };
-    let mut entries = std::collections::BTreeMap::new();
+    let mut entries = BTreeMap::new();
     for Header { name, data } in headers {
         let value = match (&data.value, &kind) {
             (Value::Null | Value::Bytes(_), _) | (Value::String(_), Kind::String) => data.value,

@@ -1,4 +1,4 @@
-//! `net/interop/connectors/s3-evidence` reads all formats with pyarrow, DuckDB and fastavro.
+//! `net/interop/connectors/s3_suite.py` reads all formats with pyarrow, DuckDB and fastavro.
 
 use bytes::Bytes;
 use klamm_connect_api::{Data, Field, Header, Kind, Schema, SinkRecord, Value};
@@ -164,4 +164,8 @@ fn a_new_schema_starts_a_new_object_unless_the_record_is_converted() {
     assert_eq!(write("NONE"), ["{a: 1}", "{a: 2, b: 3}", "{a: 1}"]);
     assert_eq!(write("BACKWARD"), ["{a: 1}", "{a: 2, b: 3}{a: 1, b: null}"]);
     assert_eq!(write("FORWARD"), ["{a: 1}{a: 2}{a: 1}"]);
+
+    let with_skipped = [record(0, 0, old), record(0, 0, new.clone()), record(0, 1, new)];
+    let objects = Bench::new(Confluent, "format.class=ParquetFormat").write(with_skipped);
+    assert_eq!(objects.into_values().flat_map(rows).collect::<Vec<_>>(), ["{a: 1}", "{a: 2, b: 3}"]);
 }

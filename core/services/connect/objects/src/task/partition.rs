@@ -171,15 +171,15 @@ impl Partition {
         let pattern =
             router.template.render(Subject { record: &record, partition, time_ms, wall_ms: now.wall_ms })?;
         let mut row = router.encoder.encode(record, offset, self.schema.as_ref())?;
-        let has_new_schema = row.schema != self.schema;
+        if row.schema != self.schema {
+            self.close();
+        }
         self.schema = mem::take(&mut row.schema);
         if is_known {
             return Ok(Outcome::Skipped);
         }
         let rotation = &router.rotation;
-        if has_new_schema
-            || self.open.as_ref().is_some_and(|open| open.ends_before(rotation, now, time_ms, pattern))
-        {
+        if self.open.as_ref().is_some_and(|open| open.ends_before(rotation, now, time_ms, pattern)) {
             self.close();
         }
         let open = self.open.get_or_insert_with(|| Open::new(rotation, now, time_ms));
