@@ -367,9 +367,9 @@ def contract():
     """The cases that `cargo test` runs on the simulator's model and on a directory."""
     command = [install.need("cargo"), "test", "-q", "-p", "klamm-connectors", "--lib", "objects::contract", "--", "--ignored"]
     with S3() as server:
-        variables = {**os.environ, "KLAMM_CONTRACT_BUCKET": json.dumps(Bucket(server).config)}
+        variables = {**os.environ, "RUST_BACKTRACE": "0", "KLAMM_CONTRACT_BUCKET": json.dumps(Bucket(server).config)}
         done = subprocess.run(command, cwd=ROOT, env=variables, capture_output=True, text=True, check=False)
-    true(" 1 passed" in done.stdout, done.stdout[-500:] or done.stderr[-500:])
+    true(" 1 passed" in done.stdout, done.stdout[:550] or done.stderr[-500:])
 
 
 if __name__ == "__main__":

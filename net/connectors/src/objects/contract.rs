@@ -37,7 +37,17 @@ impl Subject {
             Self::Model(bucket) => {
                 bucket.lock().unwrap().execute(&ObjectCall::Request(Store(Payload::new(())), request))
             }
-            Self::Real(store) => execute(&ObjectCall::Request(store.clone(), request)).await,
+            // Repeats the request as a task does. MinIO closes a connection after a conflict, which can fail the next request.
+            Self::Real(store) => {
+                let call = ObjectCall::Request(store.clone(), request);
+                for _ in 0..10 {
+                    match execute(&call).await {
+                        Err(CallError::Unknown(_)) => {}
+                        result => return result,
+                    }
+                }
+                execute(&call).await
+            }
         }
     }
 
