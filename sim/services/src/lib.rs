@@ -14,6 +14,8 @@ mod groups;
 mod members;
 #[cfg(feature = "connect")]
 mod mirror;
+#[cfg(feature = "connect")]
+mod objects;
 mod ownership;
 mod reader;
 #[cfg(feature = "registry")]
@@ -48,5 +50,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(cdc::Cdc),
         #[cfg(feature = "streams")]
         Arc::new(klamm_streams_sim::Streams),
+        #[cfg(feature = "connect")]
+        Arc::new(objects::Objects),
     ]
 }
