@@ -10,10 +10,12 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.connect.connector.ConnectRecord;
 import org.apache.kafka.connect.data.SchemaAndValue;
 import org.apache.kafka.connect.header.ConnectHeaders;
 import org.apache.kafka.connect.header.Header;
 import org.apache.kafka.connect.sink.SinkRecord;
+import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.storage.Converter;
 import org.apache.kafka.connect.storage.HeaderConverter;
 import org.apache.kafka.connect.transforms.Transformation;
@@ -23,6 +25,7 @@ import org.apache.kafka.connect.transforms.predicates.Predicate;
  * What `klamm connect dry-run --records --converted -o json` does, with Apache Kafka's classes. For each argument CASE, it reads
  * CASE.json and CASE.input, and writes CASE.java. A case has at most the transform `t` and the predicate `p`.
  */
+@SuppressWarnings({"rawtypes", "unchecked"})
 public final class Reference {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -30,8 +33,8 @@ public final class Reference {
     private final Converter keys;
     private final Converter values;
     private final HeaderConverter headers;
-    private final Transformation<SinkRecord> transform;
-    private final Predicate<SinkRecord> predicate;
+    private final Transformation transform;
+    private final Predicate predicate;
     private String stage;
 
     private Reference(JsonNode config) throws ReflectiveOperationException {
@@ -65,7 +68,7 @@ public final class Reference {
     private ObjectNode result(JsonNode input) {
         ObjectNode result = JSON.createObjectNode();
         try {
-            SinkRecord record = decode(input);
+            ConnectRecord record = decode(input);
             stage = "TRANSFORMATION";
             boolean applies = predicate == null || predicate.test(record) != config.path("transforms.t.negate").asBoolean();
             if (transform != null && applies) record = transform.apply(record);
@@ -76,7 +79,7 @@ public final class Reference {
         return result;
     }
 
-    private SinkRecord decode(JsonNode input) {
+    private ConnectRecord decode(JsonNode input) {
         String topic = input.get("topic").asText();
         stage = "KEY_CONVERTER";
         SchemaAndValue key = keys.toConnectData(topic, bytes(input.get("key")));
@@ -89,11 +92,16 @@ public final class Reference {
             all.add(name, headers.toConnectHeader(topic, name, bytes(header.get("value"))));
         }
         Long timestamp = input.get("timestamp").isNull() ? null : input.get("timestamp").asLong();
+        // The outbox router leaves the partition open, which a sink record does not allow.
+        if (config.path("transforms.t.type").asText().endsWith(".EventRouter")) {
+            return new SourceRecord(null, null, topic, input.get("partition").asInt(), key.schema(), key.value(), value.schema(),
+                    value.value(), timestamp, all);
+        }
         return new SinkRecord(topic, input.get("partition").asInt(), key.schema(), key.value(), value.schema(), value.value(),
                 input.get("offset").asLong(), timestamp, TimestampType.CREATE_TIME, all);
     }
 
-    private ObjectNode encode(SinkRecord record) {
+    private ObjectNode encode(ConnectRecord<?> record) {
         String topic = record.topic();
         ObjectNode out = JSON.createObjectNode().put("topic", topic).put("partition", record.kafkaPartition());
         out.put("timestamp", record.timestamp());
@@ -109,7 +117,6 @@ public final class Reference {
         return out.put("value", text(values.fromConnectData(topic, record.valueSchema(), record.value())));
     }
 
-    @SuppressWarnings("unchecked")
     private <T> T create(String key) throws ReflectiveOperationException {
         return config.has(key) ? (T) Class.forName(config.get(key).asText()).getConstructor().newInstance() : null;
     }

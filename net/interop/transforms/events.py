@@ -41,7 +41,8 @@ class Events(Records):
         record["headers"] = [{"name": "unchanged", "value": '["text","id","num"]'}] if self.chance(0.5) else []
         if self.chance(0.05):
             return record
-        number = self.random.randrange(len(TABLES))
+        # One outbox table, because Debezium would reuse the name of an envelope schema for another.
+        number = 0 if self.is_outbox else self.random.randrange(len(TABLES))
         topic, key = TABLES[number], struct(TABLES[number] + ".Key", [field("id", "int32", False), field("text", "string")])
         row = struct(topic + ".Value", OUTBOX if self.is_outbox else self.structs[number]["fields"], True)
         value = None if self.chance(0.1) else self.event(topic, row)

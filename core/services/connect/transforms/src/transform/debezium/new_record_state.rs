@@ -9,7 +9,7 @@ use klamm_wire::Str;
 
 use crate::cache::SchemaCache;
 use crate::plugin::{Invalid, Part};
-use crate::transform::debezium::{boolean_key, choice_key, envelope_schema, field, wrong_type};
+use crate::transform::debezium::{boolean_key, choice_key, envelope_schema, wrong_type};
 use crate::transform::fields::{self, Defaults};
 use crate::transform::{Outcome, Transform};
 
@@ -141,7 +141,11 @@ impl Transform for ExtractNewRecordState {
         let mut row = mem::take(&mut envelope[row_plan.at]);
         let columns = fields::require_struct(&row_plan.original, &mut row)?;
         if let Some(name) = &self.route_field {
-            route(record, name, field(&row_plan.original, columns, name)?.value)?;
+            // A default value counts only where the rewrite has already put it into the row.
+            let is_filled = self.rules.deletes == Deletes::Rewritten && self.rules.defaults.0 && !is_delete;
+            let at = fields::require_field(&row_plan.original, name)?;
+            let value = Defaults(is_filled).or_default(&row_plan.original.fields()[at], columns[at].clone());
+            route(record, name, value)?;
         }
         record.value = match self.rules.deletes {
             Deletes::Null if is_delete => Data::new(plan.after.original.clone(), Value::Null),
