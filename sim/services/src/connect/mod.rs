@@ -133,7 +133,8 @@ impl Workload for Connect {
 /// Pauses workers across a change that removes a task of the source, between two transactions or after the offsets of one.
 fn with_zombies(draw: &mut Draw, workers: Vec<Process>, source: &[Wish]) -> Vec<Process> {
     let tasks = |wish: &Wish| setting(&wish.config, "tasks.max");
-    let Some([_, change]) = source.array_windows().find(|[before, after]| tasks(after) < tasks(before)) else {
+    let Some([_, change]) = source.array_windows().find(|[before, after]| tasks(after) < tasks(before))
+    else {
         return workers;
     };
     let moments: [fn(&Request) -> bool; 2] = [ends_later_task, writes_offsets];
