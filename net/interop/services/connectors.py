@@ -11,9 +11,9 @@ SINK = "org.apache.kafka.connect.file.FileStreamSinkConnector"
 JSON = {"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false"}
 
 
-def until(holds: Callable[[], object], what: str, pause: float = 0.05) -> None:
+def until(holds: Callable[[], object], what: str, pause: float = 0.05, seconds: float = SECONDS_MAX) -> None:
     """Waits for a condition."""
-    limit = time.monotonic() + SECONDS_MAX
+    limit = time.monotonic() + seconds
     while not holds():
         if time.monotonic() > limit:
             raise AssertionError(f"timed out waiting until {what}")
