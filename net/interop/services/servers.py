@@ -9,7 +9,6 @@ import os
 import pwd
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -19,17 +18,11 @@ from support import SECONDS_MAX, WORK, request
 
 from check import AT_EXIT, Skip
 from harness import install
+from harness.broker import free_port
 
 HOST = "127.0.0.1"
 #: PostgreSQL and OpenSearch refuse to run as root.
 UNPRIVILEGED = pwd.getpwnam("nobody") if os.geteuid() == 0 else None
-
-
-def free_port() -> int:
-    """A port that nothing listens on."""
-    with socket.socket() as probe:
-        probe.bind((HOST, 0))
-        return probe.getsockname()[1]
 
 
 def conda(label: str, *packages: str) -> str:

@@ -105,7 +105,7 @@ impl Codec {
             DataType::Set => types::enumeration(&labels()).with_name(Some("io.debezium.data.EnumSet".into())),
             DataType::Json => types::json(),
             DataType::Point => types::point(),
-            DataType::Geometry => geometry_schema(),
+            DataType::Geometry => types::geometry(),
             DataType::Vector => return Err(unsupported("type", column.spelling)),
         })
     }
@@ -249,13 +249,6 @@ impl Codec {
             Value::Null,
         ]))
     }
-}
-
-/// The field `extensions` is always null for MySQL.
-fn geometry_schema() -> Schema {
-    let (base, text) = (types::geometry(), Schema::new(Kind::String));
-    let extensions = debezium::optional("extensions", Kind::Map(text.clone(), text));
-    base.with_kind(Kind::Struct([&base.fields()[..2], &[extensions]].concat())).with_version(Some(2))
 }
 
 fn unsupported(what: &str, name: &str) -> String {
