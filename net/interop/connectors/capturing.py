@@ -38,8 +38,15 @@ def events(bootstrap: str, topic: str) -> list[Event]:
 
 def failure(url: str, connector: str) -> str:
     """Waits until the connector's task has failed, and returns its trace."""
-    until(lambda: any(task["state"] == "FAILED" for task in tasks(url, connector)), f"{connector} fails")
-    return str(tasks(url, connector)[0]["trace"])
+    # State and trace come from one response: after a restart, the status of the earlier failure can disappear at any moment.
+    traces: list[str] = []
+
+    def has_failed() -> bool:
+        traces.extend(task["trace"] for task in tasks(url, connector) if task["state"] == "FAILED")
+        return bool(traces)
+
+    until(has_failed, f"{connector} fails")
+    return traces[0]
 
 
 def plugin_path(connector: str) -> str:
