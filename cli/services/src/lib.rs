@@ -4,7 +4,6 @@
 
 #[cfg(feature = "connect")]
 pub mod connect;
-pub mod http;
 #[cfg(feature = "connect")]
 pub mod mirror;
 #[cfg(feature = "registry")]
@@ -13,13 +12,11 @@ pub mod registry;
 pub mod rest;
 #[cfg(feature = "schema")]
 pub mod schema;
-pub mod serve;
 
-use klamm_cli_base::commands::serve::services::{Entry, Place, Started, Starting};
+use klamm_cli_base::commands::serve::services::Entry;
 use klamm_cli_base::context::Context;
 use klamm_cli_base::exit::Outcome;
-use klamm_host::{Builder, Cluster, Listener, Settings};
-use klamm_service::Service;
+pub use klamm_cli_hosting::{http, serve, settings, start};
 
 /// One row for each service, behind its Cargo feature. They start in this order, and stop in the reverse order.
 pub const SERVICES: &[Entry] = &[
@@ -75,27 +72,4 @@ commands! {
     "rest" => Rest(rest),
     "connect" => Connect(connect),
     "connect" => Mirror(mirror),
-}
-
-/// The settings of a service beside a broker: the defaults, with one listener.
-pub fn settings(place: &Place) -> Settings {
-    let mut settings = Settings::default();
-    settings.listeners = vec![Listener::http(&place.host, place.port)];
-    settings
-}
-
-/// Connects a service to the brokers of this process, starts it, and waits until it is ready.
-pub fn start<S: Service>(place: &Place, builder: Builder<S>) -> Starting {
-    let builder = builder.cluster(Cluster::plaintext(place.brokers.clone()));
-    Box::pin(async move {
-        let mut host = builder.start().await?;
-        host.ready().await?;
-        Ok(Started::new(host.url().unwrap_or_default().to_owned(), |stop| async move {
-            let ended = tokio::select! {
-                ended = host.ended() => ended,
-                _ = stop => host.shutdown().await,
-            };
-            Ok(ended?)
-        }))
-    })
 }

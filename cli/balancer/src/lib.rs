@@ -1,0 +1,3 @@
+//! `klamm balancer` and `klamm cluster balance`.
+
+#![forbid(unsafe_code)]

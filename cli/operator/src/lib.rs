@@ -1,0 +1,3 @@
+//! `klamm operator`.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,3 @@
+//! `klamm sql`: the server, the shell and the test runner.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,3 @@
+//! Type checking and evaluation of SQL expressions.
+
+#![forbid(unsafe_code)]

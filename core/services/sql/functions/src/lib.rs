@@ -1,0 +1,3 @@
+//! The scalar, aggregate and table functions of SQL.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,3 @@
+//! The SQL server with ksqlDB's REST API, as a state machine.
+
+#![forbid(unsafe_code)]

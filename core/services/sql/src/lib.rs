@@ -1,0 +1,3 @@
+//! The catalogue and the planner of SQL: from statements to stream topologies.
+
+#![forbid(unsafe_code)]

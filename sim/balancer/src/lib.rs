@@ -1,0 +1,3 @@
+//! Runs the balancer beside simulated brokers under faults.
+
+#![forbid(unsafe_code)]

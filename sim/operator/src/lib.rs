@@ -1,0 +1,3 @@
+//! Runs the operator against a model of the Kubernetes API server and simulated brokers.
+
+#![forbid(unsafe_code)]

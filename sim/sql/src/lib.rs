@@ -1,0 +1,3 @@
+//! Runs SQL servers beside simulated brokers under faults.
+
+#![forbid(unsafe_code)]
