@@ -3,12 +3,10 @@
 mod calendar;
 mod date_format;
 mod date_parser;
-pub(crate) mod number;
-mod regex;
-mod regex_syntax;
 pub(crate) mod text;
 
 pub(crate) use calendar::DAY_MS;
 pub use date_format::{DateFormat, DateFormatError};
-pub use regex::{Regex, RegexError, Replacement};
+pub(crate) use klamm_java::number;
+pub use klamm_java::{Regex, RegexError, Replacement};
 pub use text::to_string;

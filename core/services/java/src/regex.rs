@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::java::regex_syntax::{self, Translation};
+use crate::regex_syntax::{self, Translation};
 
 /// The longest pattern, in bytes.
 const PATTERN_BYTES: usize = 100_000;
@@ -12,7 +12,7 @@ const BACKTRACKING_STEPS: usize = 1_000_000;
 
 /// Why a pattern or a replacement is rejected, or a match was abandoned.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RegexError(pub(super) String);
+pub struct RegexError(pub(crate) String);
 
 impl fmt::Display for RegexError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::testing::cases(300))]
+        #![proptest_config(ProptestConfig { cases: 300, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn no_pattern_panics(pattern in r"[\[\](){}\\?*+|^$&<>,=!:a-cikpuxQEé0-2-]{0,10}") {

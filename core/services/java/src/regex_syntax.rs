@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use crate::java::regex::RegexError;
+use crate::regex::RegexError;
 
 const LINE_END: &str = r"(?=(?:\r\n|[\n\r\x{85}\x{2028}\x{2029}])?\z)";
 const CLASS_DEPTH: usize = 20;
@@ -16,13 +16,13 @@ const POSIX: &[&str] = &[
     "XDigit", "Space",
 ];
 
-pub(super) struct Translation {
-    pub(super) text: String,
+pub(crate) struct Translation {
+    pub(crate) text: String,
     /// The names of the capturing groups, which are all unnamed in `text`.
-    pub(super) groups: Vec<Option<String>>,
+    pub(crate) groups: Vec<Option<String>>,
 }
 
-pub(super) fn translate(pattern: &str) -> Result<Translation, RegexError> {
+pub(crate) fn translate(pattern: &str) -> Result<Translation, RegexError> {
     let unquoted = unquote(pattern);
     let mut translator = Translator { rest: &unquoted, ..Translator::default() };
     let mut can_repeat = false;
@@ -36,7 +36,7 @@ pub(super) fn translate(pattern: &str) -> Result<Translation, RegexError> {
 }
 
 /// The group number at the start of `text`, and its length. Digits after the first count as long as that group exists.
-pub(super) fn group_number(text: &str, groups: usize) -> Option<(usize, usize)> {
+pub(crate) fn group_number(text: &str, groups: usize) -> Option<(usize, usize)> {
     let mut digits = text.chars().map_while(|digit| digit.to_digit(10)).map(|digit| digit as usize);
     let (mut number, mut length) = (digits.next()?, 1);
     while let Some(longer) = digits.next().map(|digit| number * 10 + digit).filter(|longer| *longer <= groups)

@@ -3,20 +3,20 @@
 use std::fmt::UpperExp;
 use std::str::FromStr;
 
+use bigdecimal::BigDecimal;
 use bigdecimal::num_bigint::{BigInt, Sign};
-use klamm_schema::BigDecimal;
 use serde::Serialize;
 
 /// The longest text of a decimal number, as in Jackson. Parsing takes quadratic time.
 const DECIMAL_CHARS: usize = 1_000;
 
 /// Appends an integer.
-pub(crate) fn write_integer(out: &mut Vec<u8>, number: i64) {
+pub fn write_integer(out: &mut Vec<u8>, number: i64) {
     serde_json::to_writer(out, &number).expect("a vector takes any bytes");
 }
 
 /// Appends `Float.toString` or `Double.toString`, with the shortest digits that identify the number.
-pub(crate) fn write_float<T: Copy + Into<f64> + Serialize + UpperExp>(out: &mut Vec<u8>, number: T) {
+pub fn write_float<T: Copy + Into<f64> + Serialize + UpperExp>(out: &mut Vec<u8>, number: T) {
     let wide: f64 = number.into();
     if wide == 0.0 || (1e-3..1e7).contains(&wide.abs()) {
         serde_json::to_writer(out, &number).expect("a vector takes any bytes");
@@ -31,7 +31,7 @@ pub(crate) fn write_float<T: Copy + Into<f64> + Serialize + UpperExp>(out: &mut 
 }
 
 /// `BigDecimal.toString`.
-pub(crate) fn decimal_text(decimal: &BigDecimal) -> String {
+pub fn decimal_text(decimal: &BigDecimal) -> String {
     let (unscaled, scale) = decimal.as_bigint_and_scale();
     let sign = if unscaled.sign() == Sign::Minus { "-" } else { "" };
     let digits = unscaled.magnitude().to_string();
@@ -49,7 +49,7 @@ pub(crate) fn decimal_text(decimal: &BigDecimal) -> String {
 }
 
 /// `new BigDecimal(text)`.
-pub(crate) fn parse_decimal(text: &str) -> Option<BigDecimal> {
+pub fn parse_decimal(text: &str) -> Option<BigDecimal> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
@@ -62,7 +62,7 @@ pub(crate) fn parse_decimal(text: &str) -> Option<BigDecimal> {
 }
 
 /// `BigDecimal.longValue`: the lowest 64 bits of the integer part.
-pub(crate) fn decimal_to_long(decimal: &BigDecimal) -> i64 {
+pub fn decimal_to_long(decimal: &BigDecimal) -> i64 {
     let (unscaled, scale) = decimal.as_bigint_and_scale();
     // Neither case needs the power of ten, which may be huge.
     if scale <= -64 || scale > unscaled.bits() as i64 {
@@ -75,12 +75,12 @@ pub(crate) fn decimal_to_long(decimal: &BigDecimal) -> i64 {
 }
 
 /// `BigDecimal.floatValue` or `BigDecimal.doubleValue`.
-pub(crate) fn decimal_to_float<T: FromStr + Default>(decimal: &BigDecimal) -> T {
+pub fn decimal_to_float<T: FromStr + Default>(decimal: &BigDecimal) -> T {
     decimal_text(decimal).parse().unwrap_or_default()
 }
 
 /// `Float.parseFloat` or `Double.parseDouble`, without hexadecimal numbers.
-pub(crate) fn parse_float<T: FromStr>(text: &str) -> Option<T> {
+pub fn parse_float<T: FromStr>(text: &str) -> Option<T> {
     let text = trim(text);
     if ["NaN", "Infinity"].contains(&text.strip_prefix(['+', '-']).unwrap_or(text)) {
         return text.parse().ok();
@@ -90,12 +90,12 @@ pub(crate) fn parse_float<T: FromStr>(text: &str) -> Option<T> {
 }
 
 /// `String.trim`.
-pub(crate) fn trim(text: &str) -> &str {
+pub fn trim(text: &str) -> &str {
     text.trim_matches(|it| it <= ' ')
 }
 
 /// The first half of [`trim`].
-pub(crate) fn trim_start(text: &str) -> &str {
+pub fn trim_start(text: &str) -> &str {
     text.trim_start_matches(|it| it <= ' ')
 }
 
