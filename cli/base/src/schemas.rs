@@ -187,7 +187,7 @@ impl RegistryOptions {
 }
 
 /// The registry of this process's console.
-pub(crate) fn of_console() -> Option<&'static dyn Registry> {
+pub fn of_console() -> Option<&'static dyn Registry> {
     OF_CONSOLE.get().map(|registry| &**registry)
 }
 

@@ -36,12 +36,11 @@ use klamm_wire::Str;
 use self::first_start::FirstStart;
 use self::services::Services;
 use self::sources::{Request, Sources};
-use crate::console;
+use crate::console::{self, ServiceOptions};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::{self, say};
 use crate::properties::Properties;
-use crate::schemas::RegistryOptions;
 
 /// Where data is kept unless something else is said.
 pub const DIRECTORY: &str = "klamm-data";
@@ -91,7 +90,7 @@ pub struct Serve {
     #[arg(long, value_name = "NAME[=HOST:PORT]", value_delimiter = ',', conflicts_with_all = ["check", "health"])]
     with: Vec<String>,
     #[command(flatten)]
-    registry: RegistryOptions,
+    console: ServiceOptions,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -124,7 +123,7 @@ impl Serve {
             flush: None,
             log_format: None,
             with: Vec::new(),
-            registry: RegistryOptions::default(),
+            console: ServiceOptions::default(),
         }
     }
 
@@ -137,7 +136,7 @@ impl Serve {
         if self.health {
             return supervisor::check_health();
         }
-        self.registry.give_to_console()?;
+        self.console.give_to_console()?;
         let mut sources = self.sources()?;
         let first_start = sources.first_start.take();
         if self.check {

@@ -39,7 +39,7 @@ impl Web {
     pub(super) fn new(config: &Config) -> Self {
         let scheme = |is_tls: bool| if is_tls { "https" } else { "http" };
         Self {
-            has_console: config.console,
+            has_console: config.console && crate::console::is_registered(),
             has_metrics: config.http.metrics,
             scheme: scheme(config.http.tls.is_some()),
             console_scheme: scheme(config.http.console_tls.is_some()),

@@ -11,8 +11,8 @@ use klamm_wire::Str;
 use tokio::sync::oneshot;
 
 use super::signals::Signals;
+use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
-use crate::schemas::RegistryOptions;
 
 /// Why a service does not start, or has failed.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -53,7 +53,7 @@ pub struct Place {
     pub port: u16,
     /// The brokers of this process, which use PLAINTEXT.
     pub brokers: Vec<(Str, u16)>,
-    /// The names and URLs of the services that have already started.
+    /// The names and URLs of the services that come before it. The registry is ready; the others may still be starting.
     pub services: Vec<(&'static str, String)>,
 }
 
@@ -127,31 +127,53 @@ impl Services {
         Ok(Self { chosen: chosen.collect(), running: Vec::new(), outcome: Ok(()) })
     }
 
-    /// Starts the services one after the other. Returns `false` after a failure or a signal.
+    /// Starts the services, as many at the same time as possible. Returns `false` after a failure or a signal.
     pub(super) async fn start(
         &mut self,
         brokers: impl IntoIterator<Item = SocketAddr>,
         signals: &mut Signals,
     ) -> bool {
         let brokers: Vec<(Str, u16)> = brokers.into_iter().map(reachable).collect();
-        for (entry, host, port) in std::mem::take(&mut self.chosen) {
-            let name = entry.name;
-            let place = Place { name, host, port, brokers: brokers.clone(), services: self.urls() };
-            let started = tokio::select! {
-                started = (entry.start)(place) => started,
-                () = signals.next() => return false,
-            };
-            match started.and_then(|started| connect_console(name, started)) {
-                Ok(started) => self.running.push((name, started)),
-                Err(error) => {
-                    let failure =
-                        Failure::new(Exit::Failure, format!("cannot start the service {name}"), error);
-                    self.outcome = Err(failure.next(format!("--with {name}=HOST:PORT sets its address")));
-                    return false;
+        let chosen = std::mem::take(&mut self.chosen);
+        // The services after the registry may need it at once, and a URL that cannot be predicted is known after the start.
+        let batches = chosen.split_inclusive(|(entry, host, port)| {
+            entry.name == "registry" || predicted_url(host, *port).is_none()
+        });
+        for batch in batches {
+            let (mut services, mut starting) = (self.urls(), Vec::new());
+            for (entry, host, port) in batch {
+                let (name, port, brokers) = (entry.name, *port, brokers.clone());
+                let place = Place { name, host: host.clone(), port, brokers, services: services.clone() };
+                starting.push((name, tokio::spawn((entry.start)(place))));
+                services.extend(predicted_url(host, port).map(|url| (name, url)));
+            }
+            for (name, task) in starting {
+                tokio::select! {
+                    joined = task => self.add(name, joined.unwrap_or_else(|error| Err(error.into()))),
+                    () = signals.next() => return false,
                 }
+            }
+            if self.outcome.is_err() {
+                return false;
             }
         }
         true
+    }
+
+    /// Records the result of a start.
+    fn add(&mut self, name: &'static str, started: Result<Started, Error>) {
+        let outcome = match started {
+            Ok(started) => {
+                let announced = console::announce(name, &started.url);
+                self.running.push((name, started));
+                announced
+            }
+            Err(error) => Err(Failure::new(Exit::Failure, format!("cannot start the service {name}"), error)
+                .next(format!("--with {name}=HOST:PORT sets its address"))),
+        };
+        if self.outcome.is_ok() {
+            self.outcome = outcome;
+        }
     }
 
     /// The names and URLs of the running services.
@@ -182,14 +204,9 @@ impl Services {
     }
 }
 
-/// The console converts records with the registry of its process, unless it was given another.
-fn connect_console(name: &str, started: Started) -> Result<Started, Error> {
-    if name == "registry" {
-        let options =
-            RegistryOptions { schema_registry: Some(started.url.clone()), ..RegistryOptions::default() };
-        options.give_to_console().map_err(|failure| failure.to_string())?;
-    }
-    Ok(started)
+/// The URL that a service on this address will have, if that is certain.
+fn predicted_url(host: &str, port: u16) -> Option<String> {
+    (host == "127.0.0.1" && port != 0).then(|| format!("http://{host}:{port}"))
 }
 
 fn failed(name: &str, error: &Error) -> Failure {

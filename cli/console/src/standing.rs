@@ -6,7 +6,7 @@ use klamm_core::security::acl::{Asker, CLUSTER, Operation, ResourceType};
 use klamm_core::security::sasl::{Credential, Scram};
 use klamm_net::pages::NodeView;
 
-use crate::connection::ClusterOptions;
+use klamm_cli_base::connection::ClusterOptions;
 
 /// The SCRAM credentials of a user.
 pub(super) type Credentials = Vec<(Scram, Credential)>;

@@ -14,10 +14,10 @@ use super::Visit;
 use super::fields::Fields;
 use super::scan::{Ranges, Scanner};
 use super::selection::{Selected, Wanted};
-use crate::connection::{AdminSession, split_named};
-use crate::exit::{Exit, Failure};
-use crate::schemas::Part;
-use crate::when::parse_time;
+use klamm_cli_base::connection::{AdminSession, split_named};
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::schemas::Part;
+use klamm_cli_base::when::parse_time;
 
 /// What a page, or one part of an export, holds at most.
 const BYTES_MAX: usize = 8 << 20;

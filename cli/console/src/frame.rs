@@ -7,7 +7,7 @@ use klamm_reports::html::{Page, STYLE, escaped};
 
 use super::forms;
 use super::sessions::{Notice, Session};
-use crate::exit::Failure;
+use klamm_cli_base::exit::Failure;
 
 /// The parts of the console, as its menu names them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,6 +96,6 @@ pub(super) fn failed(failure: &Failure) -> Page {
 }
 
 /// The style of reports with that of the console behind it.
-pub fn style() -> String {
+pub(super) fn style() -> String {
     format!("{STYLE}{}", include_str!("console.css"))
 }

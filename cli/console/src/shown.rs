@@ -3,8 +3,8 @@
 use klamm_reports::html::{Cell, escaped};
 use serde_json::Value;
 
-use crate::render::human_bytes;
-use crate::when::show_time;
+use klamm_cli_base::render::human_bytes;
+use klamm_cli_base::when::show_time;
 
 /// So much of a key or a value is shown. The rest can be exported.
 const BYTES_SHOWN_MAX: usize = 4096;

@@ -7,10 +7,10 @@ use klamm_wire::Str;
 
 use super::reading::led;
 use super::{Done, Visit, shown};
-use crate::connection::split;
-use crate::exit::{Exit, Failure};
-use crate::hanging;
-use crate::when::now_ms;
+use klamm_cli_base::connection::split;
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::hanging;
+use klamm_cli_base::when::now_ms;
 
 /// A transaction that should have ended: as Kafka's tool has it.
 const LATE_MS: i64 = 15 * 60_000;

@@ -21,8 +21,8 @@ use super::door::{BY_PASSWORD, Door};
 use super::fields::Fields;
 use super::standing::{Credentials, Login, Standing, credentials, may_act_as};
 use super::{Console, forms, frame, sessions};
-use crate::connection::AdminSession;
-use crate::exit::{Exit, Failure};
+use klamm_cli_base::connection::AdminSession;
+use klamm_cli_base::exit::{Exit, Failure};
 
 /// A password of the first administrator has so many letters.
 const PASSWORD_MIN: usize = 8;

@@ -6,14 +6,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::HeaderMap;
-use axum::http::header::{COOKIE, HOST, ORIGIN};
+use axum::http::header::{COOKIE, ORIGIN};
+pub(super) use klamm_cli_base::console::is_own;
 use klamm_net::pages::Site;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::groups::LagHistory;
 use super::standing::Login;
-use crate::connection::AdminSession;
-use crate::exit::Failure;
+use klamm_cli_base::connection::AdminSession;
+use klamm_cli_base::exit::Failure;
 
 /// Sessions at a time. Beyond that, the user with the most sessions loses the least recently used one.
 const SESSIONS_MAX: usize = 32;
@@ -146,14 +147,6 @@ fn key_of(headers: &HeaderMap) -> Option<String> {
     pairs.find(|(name, _)| *name == NAME).map(|(_, key)| key.to_owned())
 }
 
-/// Whether a form was sent by a page of this address. Browsers say where one comes from.
-pub fn is_own(headers: &HeaderMap) -> bool {
-    let Some(origin) = headers.get(ORIGIN) else { return true };
-    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let origin = origin.to_str().unwrap_or_default();
-    origin.split_once("://").is_some_and(|(_, at)| at.eq_ignore_ascii_case(host))
-}
-
 /// As [`is_own`], but a form may also come from `klamm.http.public.url`, whatever `Host` the proxy sends.
 pub(super) fn is_from(site: &Site, headers: &HeaderMap) -> bool {
     let is_public =
@@ -175,12 +168,13 @@ fn origin(headers: &HeaderMap) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderValue;
+    use axum::http::header::HOST;
 
     use klamm_core::security::Principal;
     use klamm_core::security::acl::{Asker, Host};
 
     use super::*;
-    use crate::connection::ClusterOptions;
+    use klamm_cli_base::connection::ClusterOptions;
 
     fn login(user: &str) -> Login {
         let asker = Asker { principal: Principal::user(user), host: Host::Any };

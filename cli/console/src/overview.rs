@@ -9,10 +9,10 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::rights::Right;
 use super::{Visit, shown, timeline};
-use crate::connection::split;
-use crate::exit::Failure;
-use crate::health::{Ills, Load, Member, members, quorum_warnings, sum};
-use crate::render::human_bytes;
+use klamm_cli_base::connection::split;
+use klamm_cli_base::exit::Failure;
+use klamm_cli_base::health::{Ills, Load, Member, members, quorum_warnings, sum};
+use klamm_cli_base::render::human_bytes;
 
 /// So many of the last moments are shown here.
 const MOMENTS: usize = 8;

@@ -10,12 +10,12 @@ use klamm_reports::html::{Cell, Page, escaped};
 use klamm_wire::{ErrorCode, F64, Str};
 
 use super::{Done, Visit, forms, shown};
-use crate::access::{
+use klamm_cli_base::access::{
     Verdict, decide, exactly, parse_operation, parse_principal, parse_resource, rules, told,
 };
-use crate::connection::{AdminSession, all_or_failure, split};
-use crate::exit::{Exit, Failure};
-use crate::users::NewUser;
+use klamm_cli_base::connection::{AdminSession, all_or_failure, split};
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::users::NewUser;
 
 /// So many rules stand on the page.
 const SHOWN_MAX: usize = 500;

@@ -10,8 +10,8 @@ use klamm_wire::{ErrorCode, Str};
 use super::fields::encoded;
 use super::rights::Right;
 use super::{Visit, shown};
-use crate::exit::Failure;
-use crate::render::human_bytes;
+use klamm_cli_base::exit::Failure;
+use klamm_cli_base::render::human_bytes;
 
 /// So many of the largest topics are listed.
 const TOPICS_MAX: usize = 25;

@@ -24,10 +24,10 @@ use super::reading::{Reading, Search};
 use super::sessions::Session;
 use super::standing::Standing;
 use super::{Console, Visit, visit};
-use crate::exit::{Exit, Failure};
-use crate::record_json::record_as_json;
-use crate::render::joined;
-use crate::when::show_time;
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::record_json::record_as_json;
+use klamm_cli_base::render::joined;
+use klamm_cli_base::when::show_time;
 
 /// Records that are read, sorted and sent together.
 const PART_MAX: usize = 20_000;

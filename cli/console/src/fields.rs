@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use crate::exit::{Exit, Failure};
+use klamm_cli_base::exit::{Exit, Failure};
 
 /// The fields of a form or an address, in their order.
 #[derive(Clone, Debug, Default)]

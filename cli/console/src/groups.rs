@@ -11,11 +11,11 @@ use klamm_wire::Str;
 use super::fields::{Fields, encoded};
 use super::sessions::lock;
 use super::{Done, Visit, forms, shown};
-use crate::connection::{split, split_named};
-use crate::exit::{Exit, Failure};
-use crate::groups::{GroupLag, Place, Plan, ResetTo, plan, select_partitions, topic_lag};
-use crate::render::counted;
-use crate::when::parse_time;
+use klamm_cli_base::connection::{split, split_named};
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::groups::{GroupLag, Place, Plan, ResetTo, plan, select_partitions, topic_lag};
+use klamm_cli_base::render::counted;
+use klamm_cli_base::when::parse_time;
 
 /// So many groups are listed with their lag on one page.
 const LISTED_MAX: usize = 50;
@@ -86,7 +86,7 @@ fn committed(offset: Option<i64>) -> Cell {
 
 /// Records that a group has still to read.
 fn total(group: &GroupLag) -> i64 {
-    group.partitions.iter().filter_map(crate::groups::PartitionLag::lag).sum()
+    group.partitions.iter().filter_map(klamm_cli_base::groups::PartitionLag::lag).sum()
 }
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {

@@ -11,10 +11,10 @@ use klamm_wire::Str;
 use super::fields::encoded;
 use super::reading::{Bounds, bounds, led};
 use super::{Done, Visit, shown};
-use crate::connection::{all_or_failure, split, split_named};
-use crate::exit::{Exit, Failure};
-use crate::health::Ills;
-use crate::render::{counted, human_bytes, joined};
+use klamm_cli_base::connection::{all_or_failure, split, split_named};
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::health::Ills;
+use klamm_cli_base::render::{counted, human_bytes, joined};
 
 /// So many groups are asked whether they read a topic.
 const GROUPS_ASKED_MAX: usize = 100;

@@ -12,8 +12,8 @@ use klamm_core::types::{Offset, TopicPartition};
 use klamm_net::client::Client;
 use klamm_wire::Str;
 
-use crate::connection::{ClusterOptions, Runtime, entropy, runtime, spawn};
-use crate::exit::{Exit, Failure};
+use klamm_cli_base::connection::{ClusterOptions, Runtime, entropy, runtime, spawn};
+use klamm_cli_base::exit::{Exit, Failure};
 
 const POLL_MS: u32 = 50;
 /// What one fetch returns, over all partitions.

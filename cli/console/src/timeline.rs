@@ -15,9 +15,9 @@ use super::fields::Fields;
 use super::rights::Right;
 use super::sessions::lock;
 use super::{Visit, forms, shown};
-use crate::exit::Failure;
-use crate::render::counted;
-use crate::when::now_ms;
+use klamm_cli_base::exit::Failure;
+use klamm_cli_base::render::counted;
+use klamm_cli_base::when::now_ms;
 
 /// So many changes by visitors are remembered.
 const CHANGES_MAX: usize = 500;

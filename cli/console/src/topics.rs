@@ -6,10 +6,10 @@ use klamm_wire::Str;
 
 use super::fields::{Fields, encoded};
 use super::{Done, Visit, forms, shown};
-use crate::connection::split;
-use crate::exit::{Exit, Failure};
-use crate::health::Ills;
-use crate::render::counted;
+use klamm_cli_base::connection::split;
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::health::Ills;
+use klamm_cli_base::render::counted;
 
 /// So many topics are listed on one page.
 const LISTED_MAX: usize = 100;

@@ -6,9 +6,9 @@ use klamm_core::config::{Config, Listener, SecurityProtocol, StoreTexts};
 use klamm_core::security::acl::Host;
 use klamm_core::security::sasl::{Mechanism, Scram};
 
-use crate::client_properties::ClientProperties;
-use crate::connection::ClusterOptions;
-use crate::exit::Failure;
+use klamm_cli_base::client_properties::ClientProperties;
+use klamm_cli_base::connection::ClusterOptions;
+use klamm_cli_base::exit::Failure;
 
 /// Mechanisms for people with a password, the safest first.
 pub(super) const BY_PASSWORD: [Mechanism; 3] =

@@ -6,8 +6,8 @@ use klamm_client::producer::ProducerRecord;
 
 use super::fields::Fields;
 use super::shown;
-use crate::exit::{Exit, Failure};
-use crate::schemas::{Part, SchemaChoice, of_console};
+use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::schemas::{Part, SchemaChoice, of_console};
 
 const PARTS: [Part; 2] = [Part::Key, Part::Value];
 

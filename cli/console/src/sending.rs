@@ -11,8 +11,8 @@ use klamm_reports::html::Page;
 use super::fields::{Fields, encoded};
 use super::reading::record_at;
 use super::{Done, Visit, schemas};
-use crate::connection::{entropy, runtime, spawn};
-use crate::exit::{Exit, Failure};
+use klamm_cli_base::connection::{entropy, runtime, spawn};
+use klamm_cli_base::exit::{Exit, Failure};
 
 /// A longer key or value is not offered for editing.
 const EDITED_BYTES_MAX: usize = 256 << 10;

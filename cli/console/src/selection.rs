@@ -10,7 +10,7 @@ use klamm_client::consumer::ConsumerRecord;
 use klamm_core::types::Offset;
 
 use super::scan::Ranges;
-use crate::exit::Failure;
+use klamm_cli_base::exit::Failure;
 
 /// A selection stops after this time, if it has made progress.
 const PATIENCE: Duration = Duration::from_secs(5);

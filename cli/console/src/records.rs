@@ -7,9 +7,9 @@ use klamm_reports::html::{Cell, Page, escaped};
 use super::fields::{Fields, encoded};
 use super::reading::{Reading, Search};
 use super::{Visit, forms, schemas, sending, shown};
-use crate::exit::Failure;
-use crate::render::{counted, joined};
-use crate::schemas::Part;
+use klamm_cli_base::exit::Failure;
+use klamm_cli_base::render::{counted, joined};
+use klamm_cli_base::schemas::Part;
 
 /// So many records stand on a page.
 const SHOWN_MAX: usize = 500;

@@ -1,0 +1,142 @@
+//! The services that the console of this process shows: those of the command line, and those of `klamm serve --with`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+
+use axum::http::Uri;
+use clap::Args;
+
+use crate::client_properties::ClientProperties;
+use crate::exit::{Exit, Failure, Outcome};
+use crate::properties::Properties;
+use crate::schemas::{RegistryOptions, URL_KEY};
+
+const HEADING: &str = "Services in the console";
+
+static KNOWN: Mutex<BTreeMap<&'static str, Service>> = Mutex::new(BTreeMap::new());
+
+/// Where a service is.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Service {
+    /// Its URL. The registry's is the value of `schema.registry.url`, which can be a list and can contain credentials.
+    pub url: String,
+    /// The registry's client properties, or the `ssl.*` keys for another service.
+    pub properties: Vec<(String, String)>,
+}
+
+/// Shows nothing, because both fields can hold passwords.
+impl fmt::Debug for Service {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Service").finish_non_exhaustive()
+    }
+}
+
+/// The service with this name of `--with`, if the console has one. A service of this process is known once it is ready.
+pub fn service(name: &str) -> Option<Service> {
+    KNOWN.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
+}
+
+/// The first service of a name stays, so the command line overrides `--with`.
+fn add(name: &'static str, url: &str, properties: Vec<(String, String)>) {
+    let service = Service { url: url.to_owned(), properties };
+    KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_insert(service);
+}
+
+/// Tells the console about a service of this process.
+pub(crate) fn announce(name: &'static str, url: &str) -> Outcome {
+    if name == "registry" {
+        let options = RegistryOptions { schema_registry: Some(url.to_owned()), ..RegistryOptions::default() };
+        options.give_to_console()?;
+    }
+    add(name, url, Vec::new());
+    Ok(())
+}
+
+/// The services that run outside this process.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ServiceOptions {
+    #[command(flatten)]
+    registry: RegistryOptions,
+    /// Show the connectors of this Kafka Connect cluster
+    #[arg(long, value_name = "URL", help_heading = HEADING)]
+    connect_url: Option<String>,
+    /// Run SQL statements on this server
+    #[arg(long, value_name = "URL", help_heading = HEADING)]
+    sql_url: Option<String>,
+    /// Show the proposals of this balancer
+    #[arg(long, value_name = "URL", help_heading = HEADING)]
+    balancer_url: Option<String>,
+    /// A properties file with the ssl.* settings for these URLs [default: trust the system's CAs]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    services_config: Option<PathBuf>,
+}
+
+impl ServiceOptions {
+    /// Makes these the services of this process's console.
+    ///
+    /// # Errors
+    /// A URL or a setting is invalid, or a file cannot be read.
+    pub fn give_to_console(&self) -> Outcome {
+        self.registry.give_to_console()?;
+        let registry = self.registry.properties()?;
+        let url = registry.iter().rfind(|(key, _)| key == URL_KEY).map(|(_, url)| url.clone());
+        if let Some(url) = url.filter(|url| !url.is_empty()) {
+            add("registry", &url, registry);
+        }
+        let tls = self.tls()?;
+        let urls = [("connect", &self.connect_url), ("sql", &self.sql_url), ("balancer", &self.balancer_url)];
+        for (name, url) in urls {
+            let Some(url) = url else { continue };
+            check_url(url)
+                .map_err(|why| Failure::new(Exit::Usage, format!("cannot use --{name}-url"), why))?;
+            add(name, url, tls.clone());
+        }
+        Ok(())
+    }
+
+    fn tls(&self) -> Result<Vec<(String, String)>, Failure> {
+        let Some(path) = &self.services_config else { return Ok(Vec::new()) };
+        let file = Properties::read(path)?;
+        let pairs: Vec<(String, String)> =
+            file.pairs().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+        if let Some((key, _)) = pairs.iter().find(|(key, _)| !key.starts_with("ssl.")) {
+            let why = format!("{} is not an ssl.* setting", key.escape_debug());
+            return Err(Failure::new(Exit::Usage, "cannot use --services-config", why)
+                .next("remove it: the console calls the services with the credentials of its visitor"));
+        }
+        let mut checked = pairs.clone();
+        checked.push(("security.protocol".to_owned(), "SSL".to_owned()));
+        ClientProperties::given(checked)?.tls()?;
+        Ok(pairs)
+    }
+}
+
+/// The reason never repeats the URL, which may contain a password.
+fn check_url(url: &str) -> Result<(), &'static str> {
+    let invalid = "expected a URL such as http://localhost:8083";
+    let uri: Uri = url.parse().map_err(|_| invalid)?;
+    let authority = uri.authority().ok_or(invalid)?;
+    if authority.as_str().contains('@') {
+        return Err("the URL contains credentials, but the console uses those of its visitor");
+    }
+    let is_valid = matches!(uri.scheme_str(), Some("http" | "https")) && uri.query().is_none();
+    if is_valid && !authority.host().is_empty() { Ok(()) } else { Err(invalid) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_http_urls_without_credentials_are_accepted() {
+        for url in ["http://localhost:8083", "https://connect.example/api/", "http://[::1]:8088"] {
+            assert_eq!(check_url(url), Ok(()), "{url}");
+        }
+        for url in ["", "localhost:8083", "ftp://host", "http://", "http://a:b@host", "http://host/?a=1"] {
+            assert!(check_url(url).is_err(), "{url}");
+        }
+    }
+}
