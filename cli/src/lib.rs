@@ -4,6 +4,7 @@
 pub mod commands;
 pub mod completing;
 pub mod connection_defaults;
+pub mod console;
 pub mod help;
 mod kafka_arguments;
 #[cfg(feature = "laboratory")]
@@ -16,8 +17,8 @@ pub mod top;
 mod topic_configs;
 
 pub use klamm_cli_base::{
-    access, client_properties, connection, console, consuming, context, exit, groups, hanging, health,
-    producing, properties, record_json, render, sharing, stopping, text, tokens, users, waiting, when,
+    access, client_properties, connection, consuming, context, exit, groups, hanging, health, producing,
+    properties, record_json, render, sharing, stopping, text, tokens, users, waiting, when,
 };
 
 use std::ffi::OsString;
@@ -64,6 +65,7 @@ pub struct Klamm {
 pub fn main() -> ExitCode {
     #[cfg(feature = "laboratory")]
     klamm_sim::commit::set(COMMIT);
+    klamm_console::register();
     completing::maybe_answer();
     let mut arguments = with_tool_name(std::env::args_os().collect());
     let is_kafkas = is_kafkas(&arguments);

@@ -15,8 +15,8 @@ use tokio::sync::{oneshot, watch};
 
 use crate::metrics::Meters;
 use crate::platform::{Platform, TokioPlatform};
-pub use crate::web::Site;
 use crate::web::Window;
+pub use crate::web::{Site, serve_console};
 
 /// Opens the stores of the HTTPS listeners, as a start would.
 ///

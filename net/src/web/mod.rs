@@ -23,7 +23,7 @@ use tokio::sync::watch;
 
 use crate::metrics::{Meters, Metrics};
 use crate::pages::{NodeView, Pages};
-use crate::platform::Platform;
+use crate::platform::{Platform, TokioPlatform};
 use crate::server::StartError;
 use crate::tls::{ListenerTls, tell_end};
 use connections::Connections;
@@ -146,6 +146,24 @@ pub(crate) async fn serve_alone<P: Platform>(
 ) {
     let router = Site::default().guard(pages, true);
     Connections::new(platform, router, None, &HttpSettings::default()).serve(listener, stopped).await;
+}
+
+/// Serves a console that belongs to no node, with the bounds and the TLS settings of `klamm.console.listener`, until `stopped` changes
+/// or is dropped. Returns the bound address.
+///
+/// # Errors
+/// The address or a store cannot be used.
+pub async fn serve_console(
+    wanted: &Address,
+    settings: &HttpSettings,
+    pages: Router,
+    stopped: watch::Receiver<()>,
+) -> Result<SocketAddr, StartError> {
+    let platform = TokioPlatform::current();
+    let endpoint = Endpoint::bind(&platform, CONSOLE_KEY, wanted, settings.console_tls.as_ref()).await?;
+    let address = endpoint.address;
+    endpoint.serve(&platform, pages.route("/healthz", get(async || "ok\n")), settings, stopped);
+    Ok(address)
 }
 
 /// The routes of both listeners.
