@@ -68,6 +68,9 @@ fn answer(node: &mut Node, now: Now, fx: &mut Effects, path: &str, topic: &Str, 
         return ErrorCode::KAFKA_STORAGE_ERROR;
     }
     let dir = directory.index;
+    if node.is_cordoned(dir) {
+        return ErrorCode::INVALID_REPLICA_ASSIGNMENT;
+    }
     let Ok((_, id)) = node.resolve(topic, Uuid::ZERO, partition) else {
         return ErrorCode::REPLICA_NOT_AVAILABLE;
     };

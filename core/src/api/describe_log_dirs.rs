@@ -84,6 +84,7 @@ fn describe(
     DescribeLogDirsResult {
         total_bytes,
         usable_bytes,
+        is_cordoned: node.is_cordoned(directory.index),
         log_dir,
         topics: topics.collect(),
         ..DescribeLogDirsResult::default()

@@ -11,7 +11,7 @@ pub(crate) struct KnownKey {
     pub(crate) kind: Kind,
     /// Kafka's default as its text.
     default: &'static str,
-    /// Whether Kafka changes it while brokers run, for all of them. Here it is taken, and has no effect.
+    /// Whether Kafka changes it while brokers run, for all of them. Here it is taken, and has no effect unless it is read.
     pub(crate) is_dynamic: bool,
     pub(crate) fate: Fate,
 }
@@ -215,7 +215,12 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     fixed("controller.quota.window.num", Int, "11", Ignored(QUOTA_WINDOW)),
     fixed("controller.quota.window.size.seconds", Int, "1", Ignored(QUOTA_WINDOW)),
     fixed("controller.socket.timeout.ms", Int, "30000", Ignored(ONE_CONNECTION)),
-    fixed("cordoned.log.dirs", List, "", Refused("log directories cannot be cordoned yet")),
+    live(
+        "cordoned.log.dirs",
+        List,
+        "",
+        Read("The log directories that get no new replicas, or * for all of them."),
+    ),
     fixed("create.topic.policy.class.name", Class, "null", Refused(NO_POLICIES)),
     fixed(
         "delegation.token.expiry.check.interval.ms",

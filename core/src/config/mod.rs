@@ -3,6 +3,7 @@
 mod alter;
 mod audit;
 mod broker_keys;
+mod cordon;
 mod delegation;
 mod describe;
 mod driver;
@@ -46,6 +47,7 @@ pub(crate) use alter::{
     check_together, check_topic,
 };
 pub use audit::{is_broker_key, is_security_key};
+pub(crate) use cordon::{CORDONED_LOG_DIRS, check_cordoned, cordons};
 pub use delegation::DelegationConfig;
 pub(crate) use describe::{
     Entry, ListenerEntry, Source, describe_broker, describe_listeners, describe_topic,

@@ -88,6 +88,9 @@ impl Settings {
         let driver = DriverSettings::read(&reader.given, &mut reader.errors);
         let listeners = reader.listeners();
         let log_dirs = reader.log_dirs();
+        if let Some(cordoned) = reader.given.get(super::CORDONED_LOG_DIRS) {
+            reader.errors.extend(super::check_cordoned(cordoned, &log_dirs).err());
+        }
         reader.contradictions();
         let tls = reader.tls();
         let Reader { given, mut config, without_effect, unknown, without_host, warnings, mut errors, .. } =

@@ -14,7 +14,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::config::{
-    Config, ConfigError, ConfigLayers, Operation, Overrides, alter_list, check_broker,
+    CORDONED_LOG_DIRS, Config, ConfigError, ConfigLayers, Operation, Overrides, alter_list, check_broker,
     check_broker_alterable, check_group, check_together, check_topic, inherited_text, store_of_listener,
 };
 use crate::cx::Cx;
@@ -260,6 +260,10 @@ fn check_value(config: &Config, resource: &Resource, name: &str, value: &str) ->
         BROKER_RESOURCE if resource.name.is_empty() && store_of_listener(name).is_some() => Err(
             ConfigError::value(name, "must be set per broker, because each broker has its own certificate"),
         ),
+        BROKER_RESOURCE if resource.name.is_empty() && name == CORDONED_LOG_DIRS => Err(ConfigError::value(
+            name,
+            "must be set per broker, because each broker has its own log directories",
+        )),
         BROKER_RESOURCE => check_broker(name, value),
         GROUP_RESOURCE => check_group(config, name, value),
         _ => check_topic(name, value),

@@ -101,11 +101,13 @@ impl Node {
         self.online_for_partitions().map(|directory| directory.index).find(|dir| *dir == wanted)
     }
 
-    /// The directory with the fewest partitions.
+    /// The directory with the fewest partitions. A cordoned one is the last resort, for a replica that was assigned by hand.
     ///
     /// Kafka: `LogManager.nextLogDirs`.
     fn next_directory(&self) -> DirIndex {
-        let count = |directory: &&Directory| (directory.held + directory.logs.len(), directory.index);
+        let count = |directory: &&Directory| {
+            (self.is_cordoned(directory.index), directory.held + directory.logs.len(), directory.index)
+        };
         let emptiest = self.online_for_partitions().min_by_key(count);
         emptiest.expect("a running broker has a log directory").index
     }

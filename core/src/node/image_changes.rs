@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use klamm_wire::metadata_records::MetadataRecord;
 use klamm_wire::{Str, Uuid};
 
+use crate::config::CORDONED_LOG_DIRS;
 use crate::config::{TopicConfig, changed_stores};
 use crate::edge::{Effect, Effects};
 use crate::event::Event;
@@ -69,6 +70,9 @@ impl Node {
             }
             MetadataRecord::Config(config) if config.resource_type == BROKER_RESOURCE => {
                 self.take_live_config();
+                if config.resource_name == self.own_resource().name && &*config.name == CORDONED_LOG_DIRS {
+                    self.hurry_lifecycle(now, fx);
+                }
                 // Several keys of a store come together.
                 if config.resource_name == self.own_resource().name
                     && let Some(listener) = self.listener_of_store(&config.name)

@@ -26,6 +26,8 @@ use crate::types::Offset;
 
 const REGISTRATION_VERSION: i16 = 4;
 const HEARTBEAT_VERSION: i16 = 1;
+/// The first version with cordoned log directories.
+const HEARTBEAT_VERSION_OF_CORDONS: i16 = 2;
 
 /// How long a broker waits that was refused: it may have to wait for the end of its last life's session.
 const REGISTRATION_RETRY_MS: i64 = 100;
@@ -115,7 +117,10 @@ impl Node {
         if !self.lifecycle.is_asking && is_due {
             let (version, request): (i16, Request) = match self.lifecycle.broker_epoch {
                 -1 => (REGISTRATION_VERSION, self.registration().into()),
-                _ => (HEARTBEAT_VERSION, self.heartbeat().into()),
+                _ => match self.heartbeat() {
+                    beat if beat.cordoned_log_dirs.is_some() => (HEARTBEAT_VERSION_OF_CORDONS, beat.into()),
+                    beat => (HEARTBEAT_VERSION, beat.into()),
+                },
             };
             let asked =
                 self.ask_controller(now, fx, Purpose::Lifecycle, version, request, PeerCall::Lifecycle);
@@ -185,7 +190,7 @@ impl Node {
                 })
                 .filter_map(Directory::id)
                 .collect(),
-            ..BrokerHeartbeatRequest::default()
+            cordoned_log_dirs: self.cordoned_directories(),
         }
     }
 

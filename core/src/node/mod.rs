@@ -13,6 +13,7 @@ mod compare;
 mod controller;
 mod controller_registration;
 mod coordinators;
+mod cordon;
 mod delayed;
 mod directories;
 pub(crate) mod directory;
@@ -557,6 +558,8 @@ impl Node {
             klamm_wire::ApiKey::AlterConfigs | klamm_wire::ApiKey::IncrementalAlterConfigs
         ) {
             self.serve_or_forward(now, fx, call, request);
+        } else if let Some(response) = self.refuse_cordon(fx, call, &request.body) {
+            self.answer(fx, call.ticket, response);
         } else if let Some(request) = self.hold_store_change(fx, call, request) {
             self.serve_or_forward(now, fx, call, request);
         }

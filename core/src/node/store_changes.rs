@@ -74,7 +74,12 @@ fn store_changes(image: &MetadataImage, request: &messages::Request) -> Vec<Stor
 }
 
 /// Refuses the change of one broker, and with it the whole request.
-fn refusal(request: &messages::Request, broker: &str, error_code: ErrorCode, reason: &str) -> Response {
+pub(super) fn refusal(
+    request: &messages::Request,
+    broker: &str,
+    error_code: ErrorCode,
+    reason: &str,
+) -> Response {
     macro_rules! refuse {
         ($request:ident, $response:ident, $module:ident) => {{
             let responses = $request.resources.iter().map(|resource| {
