@@ -195,6 +195,19 @@ pub(super) const HOSTING: Focus = Focus {
     ..LITTLE
 };
 
+/// A cluster that hosts a workload which adds or removes nodes. No seed draws it.
+pub(super) const ELASTIC: Focus = Focus {
+    clusters: &[
+        &[Roles::BOTH, Roles::BOTH, Roles::BOTH, Roles::BROKER],
+        &[Roles::BOTH, Roles::BOTH, Roles::BOTH, Roles::BOTH],
+        &[Roles::CONTROLLER, Roles::BROKER, Roles::BROKER, Roles::BROKER, Roles::BROKER],
+        &[Roles::CONTROLLER, Roles::CONTROLLER, Roles::BROKER, Roles::BROKER, Roles::BROKER],
+    ],
+    dynamic_quorum: 1_000_000,
+    clients: &[],
+    ..HOSTING
+};
+
 const DAMAGED_REPLICA: Focus = Focus {
     name: "a damaged disk",
     weights: (0, 9),

@@ -16,7 +16,13 @@ const OWN_CLIENTS_MAX: usize = 8;
 
 impl Plan {
     /// Draws such a cluster. A small one has no clients of its own, and a damaged one is not damaged.
-    pub(crate) fn draw_hosting(seed: u64, flaw: Option<Flaw>, size: Size, mut cuts: Cuts) -> Self {
+    pub(crate) fn draw_hosting(
+        seed: u64,
+        flaw: Option<Flaw>,
+        size: Size,
+        mut cuts: Cuts,
+        is_elastic: bool,
+    ) -> Self {
         let random = &mut Stream::new(seed, "hosting");
         cuts.calm.extend((0..CALM.len()).filter(|_| random.chance(600_000)));
         cuts.start_up_faults |= random.chance(800_000);
@@ -28,11 +34,13 @@ impl Plan {
             cuts.clients.extend(1..OWN_CLIENTS_MAX);
         }
         let size = match size {
+            _ if is_elastic => Size::Many,
             Size::Small => Size::Any,
             Size::Damaged => Size::Many,
             size => size,
         };
-        let mut plan = Self::draw_focused(seed, flaw, size, &cuts, Some(&focus::HOSTING));
+        let focus = if is_elastic { &focus::ELASTIC } else { &focus::HOSTING };
+        let mut plan = Self::draw_focused(seed, flaw, size, &cuts, Some(focus));
         let share = *random.pick(&[100_000, 300_000, 600_000]);
         let is_kept: Vec<bool> = TABLE.iter().map(|_| random.chance(share)).collect();
         plan.faults.retain(|(index, _)| is_kept[*index]);

@@ -12,12 +12,21 @@ pub struct Cluster {
     pub name: Str,
     /// The topics that the simulator creates at the start of the run.
     pub topics: Vec<Topic>,
+    /// See [`Self::elastic`].
+    pub is_elastic: bool,
 }
 
 impl Cluster {
     /// A cluster without topics.
     pub fn new(name: impl Into<Str>) -> Self {
-        Self { name: name.into(), topics: Vec::new() }
+        Self { name: name.into(), topics: Vec::new(), is_elastic: false }
+    }
+
+    /// Gives it four or five machines, and a dynamic quorum if it has several controllers, so that nodes can be added and removed.
+    #[must_use]
+    pub fn elastic(mut self) -> Self {
+        self.is_elastic = true;
+        self
     }
 
     /// Adds a topic.

@@ -39,7 +39,7 @@ pub(crate) fn plans(seed: u64, options: &Options, selection: &Selection) -> Vec<
             (cuts.lasts_ms, cuts.chaos_ms) = (Some(first.chaos_ms), Some(first.chaos_ms));
             seed = Stream::numbered(seed, "further cluster", number.into()).bits();
         }
-        let mut plan = Plan::draw_hosting(seed, options.flaw, options.size, cuts);
+        let mut plan = Plan::draw_hosting(seed, options.flaw, options.size, cuts, cluster.is_elastic);
         for topic in &cluster.topics {
             plan.add_topic(topic.name.clone(), topic.partitions, topic.configs.clone());
         }

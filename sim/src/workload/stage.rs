@@ -9,6 +9,7 @@ use bytes::Bytes;
 use klamm_client::ClusterConfig;
 use klamm_core::config::Config;
 use klamm_core::edge::ListenerKind;
+use klamm_core::image::MetadataImage;
 use klamm_core::types::{LeaderEpoch, TopicPartition};
 use klamm_wire::batch::{BatchView, Batches};
 use klamm_wire::frame::RequestHeader;
@@ -26,8 +27,8 @@ use crate::queue::Queue;
 use crate::random::Stream;
 use crate::replicas::Truth;
 use crate::trace::Detail;
-use crate::world::World;
 use crate::world::address::resolve;
+use crate::world::{Machine, World};
 
 /// The participants and checkers of one run of a workload.
 pub trait Activity {
@@ -187,6 +188,34 @@ impl Stage {
     /// The configuration of each broker of a cluster.
     pub fn brokers(&self, cluster: usize) -> impl Iterator<Item = &Config> {
         self.worlds[cluster].machines.iter().map(|machine| &machine.config).filter(|it| it.roles.broker)
+    }
+
+    /// The machines of a cluster, by their [`NodeId`].
+    pub fn machines(&self, cluster: usize) -> &[Machine] {
+        &self.worlds[cluster].machines
+    }
+
+    /// The newest metadata that any node of a cluster knows.
+    pub fn newest_image(&self, cluster: usize) -> Option<&MetadataImage> {
+        self.worlds[cluster].newest_image()
+    }
+
+    /// Begins the controlled shutdown of a node. It stays down until [`Self::start_node`], or until the faults end.
+    pub fn stop_node(&mut self, cluster: usize, node: NodeId) {
+        self.worlds[cluster].machines[node].held_down = true;
+        self.worlds[cluster].shut_down(node);
+    }
+
+    /// Kills a node. It stays down until [`Self::start_node`], or until the faults end.
+    pub fn kill_node(&mut self, cluster: usize, node: NodeId) {
+        self.worlds[cluster].machines[node].held_down = true;
+        self.worlds[cluster].crash(node);
+    }
+
+    /// Starts a node, unless it is running.
+    pub fn start_node(&mut self, cluster: usize, node: NodeId) {
+        self.worlds[cluster].machines[node].held_down = false;
+        self.worlds[cluster].start(node);
     }
 
     /// How a client reaches a cluster, with timeouts that suit a simulation.

@@ -125,6 +125,11 @@ impl Machine {
         }
     }
 
+    /// The configuration with which its process starts.
+    pub fn config(&self) -> &Config {
+        &self.config
+    }
+
     /// Whether a process runs.
     pub fn is_running(&self) -> bool {
         self.process.is_some()
