@@ -6,6 +6,7 @@ use bytes::Bytes;
 use klamm_client::consumer::{ConsumerConfig, OffsetReset};
 use klamm_client::group::streams::Endpoint;
 use klamm_client::producer::ProducerConfig;
+use klamm_common::types::{Offset, TopicPartition};
 use klamm_service::{ClientSpec, Str};
 use klamm_streams_core::TaskConfig;
 
@@ -41,6 +42,8 @@ pub struct ThreadConfig {
     pub client: ClientSpec,
     /// The fetch settings, `auto.offset.reset` and `isolation.level`. The thread sets the cluster and the group.
     pub consumer: ConsumerConfig,
+    /// Where partitions without a committed offset start, in place of `auto.offset.reset`.
+    pub start_offsets: BTreeMap<TopicPartition, Offset>,
     /// The thread sets the cluster, the transactional id, `acks=all` and idempotence. Processing pauses at `buffer.memory`.
     pub producer: ProducerConfig,
     /// `replication.factor` of the internal topics; -1 for the broker's default.
@@ -120,6 +123,7 @@ impl ThreadConfig {
             task: TaskConfig::default(),
             client: ClientSpec::default(),
             consumer,
+            start_offsets: BTreeMap::new(),
             producer,
             replication_factor: -1,
             topic_configs: BTreeMap::new(),

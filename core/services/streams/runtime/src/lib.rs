@@ -2,7 +2,7 @@
 //! Applications use it through `klamm-streams`. Decision 0031 explains how state and offsets are committed.
 //!
 //! [`StreamService`] is a [`Service`](klamm_service::Service) that runs one topology. [`StreamThread`] is the same as a part of
-//! another service.
+//! another service. [`TransientRun`] runs a topology in one process, without a group.
 //!
 //! # Events
 //! | name | fields | meaning |
@@ -38,6 +38,7 @@ mod source;
 mod status;
 mod thread;
 mod topics;
+mod transient;
 
 pub use config::{Guarantee, SharedStore, ThreadConfig};
 pub use flaw::Flaw;
@@ -45,8 +46,11 @@ pub use klamm_client::group::streams::Endpoint;
 pub use klamm_schema::SchemaError;
 pub use klamm_schema_client::Settings as RegistrySettings;
 pub use local::TaskId;
+pub use metrics::Totals;
 pub use query::{Answer, Base64, Entry, QUERY_LIMIT_MAX, Query, QueryError, QueryId};
+pub use router::{QueryRouter, Threads, url_of};
 pub use schemas::RegistrySerde;
 pub use service::StreamService;
 pub use status::{Role, State};
 pub use thread::{Owners, StreamThread};
+pub use transient::{Extent, TransientRun};

@@ -77,12 +77,12 @@ pub(crate) struct Checkpoint {
     pub(crate) saved_ms: i64,
 }
 
-/// The tasks whose state a thread of this process is using.
+/// The tasks whose state a thread of this process is using, each with its key prefix.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TaskLocks(Arc<Mutex<BTreeSet<TaskId>>>);
+pub(crate) struct TaskLocks(Arc<Mutex<BTreeSet<(Bytes, TaskId)>>>);
 
 impl TaskLocks {
-    fn with(&self, change: impl FnOnce(&mut BTreeSet<TaskId>) -> bool) -> bool {
+    fn with(&self, change: impl FnOnce(&mut BTreeSet<(Bytes, TaskId)>) -> bool) -> bool {
         change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -137,7 +137,10 @@ impl LocalState {
     /// Fails while another thread, or the cleanup, uses the task's state.
     pub(crate) fn try_lock(&mut self, task: TaskId) -> bool {
         !self.held.contains(&task)
-            && self.locks.as_ref().is_none_or(|locks| locks.with(|all| all.insert(task)))
+            && self
+                .locks
+                .as_ref()
+                .is_none_or(|locks| locks.with(|all| all.insert((self.prefix.clone(), task))))
             && self.held.insert(task)
     }
 
@@ -146,7 +149,7 @@ impl LocalState {
         if self.held.remove(&task)
             && let Some(locks) = &self.locks
         {
-            locks.with(|all| all.remove(&task));
+            locks.with(|all| all.remove(&(self.prefix.clone(), task)));
         }
     }
 

@@ -1,12 +1,24 @@
 //! The counters of a thread.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use klamm_service::{Histogram, Metrics};
+use klamm_service::{Histogram, Metrics, Str};
 use klamm_streams_core::TaskStats;
+
+/// The records of a thread since its start, including those that were processed again after a failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Totals {
+    /// Those read from topics other than repartition topics.
+    pub consumed: u64,
+    /// Those that the brokers have acknowledged, by topic.
+    pub written: BTreeMap<Str, u64>,
+}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Counters {
+    pub(crate) totals: Totals,
     pub(crate) processed: u64,
     pub(crate) restored: u64,
     pub(crate) commits: u64,
@@ -21,6 +33,7 @@ pub(crate) struct Counters {
 impl Counters {
     pub(crate) fn new() -> Self {
         Self {
+            totals: Totals::default(),
             processed: 0,
             restored: 0,
             commits: 0,

@@ -40,6 +40,9 @@ pub struct Query {
     pub limit: Option<usize>,
     /// Whether a standby task, or one that is restoring, may answer.
     pub allows_stale: bool,
+    /// The most changelog offsets that such a task may lack; by default any number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_lag: Option<i64>,
 }
 
 impl Query {

@@ -19,7 +19,7 @@ use crate::flaw::Flaw;
 use crate::interrupt::{Interrupt, Result};
 use crate::local::TaskId;
 use crate::member::Committed;
-use crate::replica::Replica;
+use crate::replica::{Log, Replica};
 use crate::shared::{Shared, cannot_read};
 
 const POLL: ConsumerCommand = ConsumerCommand::Poll { max_records: 4096, timeout_ms: 600_000 };
@@ -110,6 +110,12 @@ impl Restorer {
             restoring.ends_request = Some(RequestId(self.last_request));
             self.consumer.command(cx, ConsumerAction::ListOffsets(RequestId(self.last_request), wanted));
         }
+    }
+
+    /// The offsets of a task's changelogs that are not applied yet; `None` until they are known.
+    pub(crate) fn lag(&self, id: TaskId) -> Option<i64> {
+        let lag = |log: &Log| Some(self.consumer.machine().high_watermark(&log.partition)? - log.offset?);
+        self.tasks.get(&id)?.replica.logs.iter().map(lag).sum()
     }
 
     pub(crate) fn global(&mut self) -> Option<&mut Task> {

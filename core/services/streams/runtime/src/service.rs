@@ -1,27 +1,32 @@
 //! A service that is one stream thread.
 
-use klamm_service::{Cx, Halt, Input, Metrics, Service, Timestamp, earliest};
+use klamm_service::http::{Method, StatusCode};
+use klamm_service::{Collected, Collector, Cx, Halt, Input, Metrics, Service, Timestamp, earliest};
 use klamm_streams_core::Topology;
 
 use crate::config::ThreadConfig;
 use crate::query::{Answer, Query};
-use crate::router::Router;
+use crate::router::QueryRouter;
 use crate::status::State;
 use crate::thread::StreamThread;
+
+const PATH: &str = "/v1/query";
+const REQUEST_BYTES: usize = 1 << 20;
 
 /// Runs one [`StreamThread`], and answers `POST /v1/query` from whichever thread or instance has the state.
 #[derive(Clone, Debug)]
 pub struct StreamService {
     /// `None` if its configuration is invalid, in which case the service has halted.
     thread: Option<StreamThread>,
-    router: Router,
+    router: QueryRouter,
+    requests: Collector,
 }
 
 impl StreamService {
     /// A service that starts its thread.
     pub fn new(cx: &mut Cx<'_, ()>, topology: &Topology, config: ThreadConfig) -> Self {
         let thread = StreamThread::new(cx, topology, config).map_err(|reason| cx.fail(reason)).ok();
-        Self { thread, router: Router::new() }
+        Self { thread, router: QueryRouter::new(PATH), requests: Collector::new(REQUEST_BYTES) }
     }
 
     /// Its thread, unless the configuration is invalid.
@@ -37,7 +42,7 @@ impl StreamService {
         reply: impl Fn(Answer) + Send + Sync + 'static,
     ) {
         if let Some(thread) = &mut self.thread {
-            self.router.ask(cx, thread, query, reply);
+            self.router.ask_program(cx, thread, query, reply);
             self.handle(cx, Input::Wake);
         }
     }
@@ -53,7 +58,17 @@ impl Service for StreamService {
         if input == Input::Stop {
             thread.stop(cx);
         }
-        self.router.handle(cx, thread, input);
+        self.router.drive(cx, thread, &mut input);
+        if let Input::Http(exchange, part) = input
+            && let Some(Collected::Request(head, body)) = self.requests.collect(cx, exchange, part)
+        {
+            if head.uri.path() == PATH && head.method == Method::POST {
+                self.router.serve(cx, thread, exchange, &head, &body);
+            } else {
+                cx.respond_text(exchange, StatusCode::NOT_FOUND, format!("Send queries with POST {PATH}.\n"));
+            }
+        }
+        self.router.advance(cx, thread);
         if thread.needs_store_reset() {
             match cx.store.reset() {
                 Ok(()) => thread.on_store_reset(cx),

@@ -13,6 +13,7 @@ use klamm_service::{Client, Cx, Now, Str};
 use klamm_streams_core::{Output, OutputRecord, Partitioning};
 
 use crate::interrupt::{Interrupt, Result};
+use crate::metrics::Totals;
 use crate::shared::Shared;
 use crate::topics::Topics;
 
@@ -101,12 +102,16 @@ impl Sink {
     }
 
     /// Takes the producer's outcomes, up to the end of a step.
-    pub(crate) fn progress<C>(&mut self, cx: &mut Cx<'_, C>) -> Result<Option<Progress>> {
+    pub(crate) fn progress<C>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        totals: &mut Totals,
+    ) -> Result<Option<Progress>> {
         while let Some(event) = self.producer.outcome() {
             let outcome = match event {
                 ProducerEvent::Outcome(outcome) => outcome,
                 ProducerEvent::Batch(report) => {
-                    self.on_batch(report)?;
+                    self.on_batch(report, totals)?;
                     continue;
                 }
                 _ => continue,
@@ -136,13 +141,14 @@ impl Sink {
         self.is_ready = true;
     }
 
-    fn on_batch(&mut self, report: BatchReport) -> Result {
+    fn on_batch(&mut self, report: BatchReport, totals: &mut Totals) -> Result {
         let written = match report.result {
             Ok(written) => written,
             // The outcome of the transaction has the cause.
             Err(error) if error.reason == SendError::TransactionFailed => return Ok(()),
             Err(error) => return Err(cannot_write(&report.topic, error.reason)),
         };
+        *totals.written.entry(report.topic.clone()).or_default() += report.records.len() as u64;
         if let (Some(partition), Some(base_offset)) = (report.partition, written.base_offset) {
             let end = self.ends.entry(TopicPartition { topic: report.topic, partition }).or_default();
             *end = (base_offset + report.records.len() as i64).max(*end);

@@ -29,6 +29,7 @@ struct Owner {
     task: TaskId,
     queue: usize,
     reset: OffsetReset,
+    is_external: bool,
     /// The position that a broker has rejected, until the start of the log is known.
     out_of_range: Option<Offset>,
 }
@@ -52,16 +53,19 @@ impl Source {
     pub(crate) fn add<C>(&mut self, cx: &mut Cx<'_, C>, shared: &Shared, active: &Active) -> Result {
         let mut partitions = Vec::new();
         for (index, queue) in active.queues.iter().enumerate() {
-            let reset = match active.replica.task.subtopology().inputs[queue.input].offset_reset {
+            let input = &active.replica.task.subtopology().inputs[queue.input];
+            let is_external = input.repartition.is_none();
+            let reset = match input.offset_reset {
                 Some(AutoOffsetReset::Latest) => OffsetReset::Latest,
                 Some(_) => OffsetReset::Earliest,
                 None => shared.config.consumer.auto_offset_reset,
             };
-            let start = match queue.committed {
+            let start = match queue.committed.or(shared.config.start_offsets.get(&queue.partition).copied()) {
                 Some(offset) => StartAt::Offset(offset),
                 None => start_at(reset, &queue.partition)?,
             };
-            let owner = Owner { task: active.replica.id, queue: index, reset, out_of_range: None };
+            let owner =
+                Owner { task: active.replica.id, queue: index, reset, is_external, out_of_range: None };
             self.owners.insert(queue.partition.clone(), owner);
             partitions.push((queue.partition.clone(), start));
         }
@@ -97,7 +101,7 @@ impl Source {
         while let Some(event) = self.consumer.outcome() {
             match event {
                 ConsumerEvent::Outcome(ConsumerOutcome::Polled(records)) => {
-                    self.on_records(tasks, records.into())
+                    shared.counters.totals.consumed += self.on_records(tasks, records.into());
                 }
                 ConsumerEvent::Outcome(ConsumerOutcome::Error(ConsumerError::OffsetOutOfRange(
                     name,
@@ -140,18 +144,23 @@ impl Source {
         tasks.get_mut(&owner.task)?.queues.get_mut(owner.queue)
     }
 
-    /// A poll has the records of each partition in one run.
-    fn on_records(&mut self, tasks: &mut Tasks, mut records: VecDeque<ConsumerRecord>) {
+    /// A poll has the records of each partition in one run. Returns the number of those from the user's topics.
+    fn on_records(&mut self, tasks: &mut Tasks, mut records: VecDeque<ConsumerRecord>) -> u64 {
         self.is_polling = false;
+        let mut external = 0;
         while let Some(partition) = records.back().map(|last| last.partition.clone()) {
             let run = match records.partition_point(|record| record.partition != partition) {
                 0 => std::mem::take(&mut records),
                 start => records.split_off(start),
             };
+            if self.owners.get(&partition).is_some_and(|owner| owner.is_external) {
+                external += run.len() as u64;
+            }
             if let Some(queue) = self.queue(tasks, &partition) {
                 queue.extend(run);
             }
         }
+        external
     }
 
     fn on_out_of_range<C>(&mut self, cx: &mut Cx<'_, C>, name: TopicPartition, offset: Offset) {

@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use klamm_client::group::streams::{Endpoint, EndpointPartitions};
 use klamm_client::partitioner::partition_for_key;
@@ -12,7 +13,7 @@ use klamm_streams_core::{Plan, Task, Topology};
 use crate::config::ThreadConfig;
 use crate::interrupt::{Interrupt, Result};
 use crate::local::{LocalState, TaskId};
-use crate::metrics::Counters;
+use crate::metrics::{Counters, Totals};
 use crate::query::{Answer, QUERY_LIMIT_MAX, Queries, Query, QueryError, QueryId, Waiting};
 use crate::schemas::Schemas;
 use crate::session::Session;
@@ -94,6 +95,7 @@ impl StreamThread {
             index: cx.instance.task,
             process_id: config.shared_store.as_ref().map(|it| it.process_id.clone()).unwrap_or_default(),
             local: LocalState::new(&config, cx.now),
+            is_paused: false,
             counters: Counters::new(),
             queries: Queries::default(),
             beyond_end: BTreeMap::new(),
@@ -189,6 +191,22 @@ impl StreamThread {
         &self.shared.schemas
     }
 
+    /// Pauses or resumes processing. A paused thread stays in its group, commits, and answers queries.
+    pub fn set_paused<C>(&mut self, cx: &mut Cx<'_, C>, is_paused: bool) {
+        self.shared.is_paused = is_paused;
+        self.advance(cx);
+    }
+
+    /// The numbers of records that it has read and written.
+    pub fn totals(&self) -> &Totals {
+        &self.shared.counters.totals
+    }
+
+    /// The instances in its group, as of the last heartbeat.
+    pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
+        self.session.iter().flat_map(Session::endpoints).map(|it| &it.endpoint)
+    }
+
     /// Reports its metrics, with the label `application`.
     pub fn metrics(&self, into: &mut Metrics) {
         let application = ("application", &*self.shared.config.application_id);
@@ -205,7 +223,7 @@ impl StreamThread {
     pub fn partitions(&self, store: &str) -> std::result::Result<i32, QueryError> {
         let plan = &self.shared.plan;
         let (subtopology, _) = plan.find_store(store).ok_or_else(|| unknown_store(store))?;
-        if plan.global.as_ref().is_some_and(|global| std::sync::Arc::ptr_eq(global, subtopology)) {
+        if plan.global.as_ref().is_some_and(|global| Arc::ptr_eq(global, subtopology)) {
             return Ok(1);
         }
         let tasks = self.shared.topics.tasks(subtopology);
@@ -265,11 +283,10 @@ impl StreamThread {
         let (plan, partition) = (&self.shared.plan, self.partition(&query)?);
         let (subtopology, store) =
             plan.find_store(&query.store).ok_or_else(|| unknown_store(&query.store))?;
-        let task =
-            match plan.global.as_ref().is_some_and(|global| std::sync::Arc::ptr_eq(global, subtopology)) {
-                true => TaskId::global(self.shared.index),
-                false => TaskId { subtopology: subtopology.id as u32, partition },
-            };
+        let task = match plan.global.as_ref().is_some_and(|global| Arc::ptr_eq(global, subtopology)) {
+            true => TaskId::global(self.shared.index),
+            false => TaskId { subtopology: subtopology.id as u32, partition },
+        };
         Ok(Waiting { id, task, store, query })
     }
 

@@ -109,8 +109,10 @@ impl Session {
             let is_hidden = *is_dirty && shared.config.is_transactional();
             return if is_hidden { Lookup::AfterCommit } else { Lookup::Ready(&mut replica.task) };
         }
+        let is_recent = |max_lag| self.restorer.lag(id).is_some_and(|lag| lag <= max_lag);
+        let allows_stale = query.allows_stale && query.max_lag.is_none_or(is_recent);
         match (self.restorer.tasks.get_mut(&id), self.pending.get(&id)) {
-            (Some(it), _) if query.allows_stale || it.is_complete() => Lookup::Ready(&mut it.replica.task),
+            (Some(it), _) if allows_stale || it.is_complete() => Lookup::Ready(&mut it.replica.task),
             (Some(it), _) if !it.is_standby => restoring(),
             (_, Some(pending)) if !pending.is_standby => restoring(),
             _ => Lookup::Refused(QueryError::NotOwner),

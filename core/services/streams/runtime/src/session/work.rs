@@ -120,6 +120,7 @@ impl Session {
             && !self.is_committing()
             && self.sink.has_room()
             && !shared.schemas.is_waiting()
+            && !shared.is_paused
     }
 }
 
