@@ -15,14 +15,18 @@ const PROCESS_ID: &str = "process-id";
 
 /// Keeps other processes out of the directory.
 #[derive(Debug)]
-pub(crate) struct Identity {
-    pub(crate) process_id: String,
+pub struct Identity {
+    /// The same for as long as the directory exists.
+    pub process_id: String,
     _lock: Option<File>,
 }
 
 impl Identity {
     /// Instances without state may share a directory; all but the first then get a new id at each start.
-    pub(crate) fn claim(directory: &Path, has_state: bool) -> Result<Self, StreamsError> {
+    ///
+    /// # Errors
+    /// The directory cannot be used, or it has state and another process has claimed it.
+    pub fn claim(directory: &Path, has_state: bool) -> Result<Self, StreamsError> {
         let cannot = |why: &dyn std::fmt::Display| {
             StreamsError::Config(format!("cannot use the state directory {}: {why}", directory.display()))
         };

@@ -32,6 +32,7 @@ pub use streams::KafkaStreams;
 pub mod embedding {
     pub use klamm_streams_runtime::{Guarantee, QueryId, SharedStore, StreamThread, ThreadConfig};
 
+    pub use crate::directory::Identity;
     pub use crate::store::DiskStore;
 }
 

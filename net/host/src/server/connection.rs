@@ -147,9 +147,9 @@ impl Connection {
         } else {
             let mut builder = http1::Builder::new();
             builder.max_header_size(head_bytes as usize).max_buf_size(PIECE_BYTES + head_bytes as usize);
-            let serving =
-                pin!(builder.header_read_timeout(None).serve_connection(TokioIo::new(socket), service));
-            self.drive(serving, http1::Connection::graceful_shutdown, phase).await;
+            let serving = builder.header_read_timeout(None).serve_connection(TokioIo::new(socket), service);
+            self.drive(pin!(serving.with_upgrades()), http1::UpgradeableConnection::graceful_shutdown, phase)
+                .await;
         }
     }
 

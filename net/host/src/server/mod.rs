@@ -6,6 +6,7 @@ mod connection;
 mod metrics;
 mod request;
 mod socket;
+mod websocket;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

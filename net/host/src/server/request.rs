@@ -21,6 +21,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Server;
 use super::connection::Connection;
+use super::websocket::Handshake;
 use crate::authentication::Denied;
 use crate::body::{Receiving, Sending, aborted};
 use crate::exchanges::Arrival;
@@ -35,8 +36,9 @@ impl Server {
     pub(super) async fn answer(
         self: Arc<Self>,
         connection: Arc<Connection>,
-        request: Request<Incoming>,
+        mut request: Request<Incoming>,
     ) -> io::Result<Response<Tracked>> {
+        let handshake = Handshake::of(&mut request);
         let (start, method, uri) = (Instant::now(), request.method().clone(), request.uri().clone());
         let mut serving = Serving { id: self.next_id(), connection, slot: None, task: None };
         serving.connection.note(serving.id, false);
@@ -64,6 +66,13 @@ impl Server {
             }
         }
         serving.connection.note(serving.id, true);
+        if let Some(handshake) = handshake.filter(|_| Handshake::is_accepted(&response)) {
+            let (id, connection) = (self.next_id(), serving.connection.clone());
+            let messages = Tracked { body: response.into_body(), serving };
+            let serving = Serving { id, connection, slot: None, task: None };
+            let switching = handshake.complete(messages, self.limits.idle_timeout);
+            return Ok(switching.map(|body| Tracked { body, serving }));
+        }
         Ok(response.map(|body| Tracked { body, serving }))
     }
 
