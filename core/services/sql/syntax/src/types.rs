@@ -1,11 +1,13 @@
 //! The types of columns and expressions.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::SqlError;
+use crate::limits::DECIMAL_DIGITS_MAX;
 
 /// A SQL type. Cloning is cheap. Every type includes NULL.
 ///
@@ -62,6 +64,22 @@ impl StructField {
 }
 
 impl SqlType {
+    /// The type without parameters that has this name, which must be in upper case.
+    pub fn primitive(name: &str) -> Option<Self> {
+        Some(match name {
+            "BOOLEAN" => Self::Boolean,
+            "INT" | "INTEGER" => Self::Integer,
+            "BIGINT" => Self::BigInt,
+            "DOUBLE" => Self::Double,
+            "STRING" | "VARCHAR" => Self::String,
+            "BYTES" => Self::Bytes,
+            "DATE" => Self::Date,
+            "TIME" => Self::Time,
+            "TIMESTAMP" => Self::Timestamp,
+            _ => return None,
+        })
+    }
+
     /// `ARRAY<element>`.
     pub fn array(element: Self) -> Self {
         Self::Array(Arc::new(element))
@@ -85,6 +103,11 @@ impl SqlType {
         if precision < scale {
             return Err(SqlError::new(format!(
                 "DECIMAL precision must be >= scale: DECIMAL({precision}, {scale})"
+            )));
+        }
+        if precision > DECIMAL_DIGITS_MAX {
+            return Err(SqlError::new(format!(
+                "DECIMAL precision {precision} is above the limit of {DECIMAL_DIGITS_MAX}"
             )));
         }
         Ok(Self::Decimal { precision, scale })
@@ -167,5 +190,24 @@ impl fmt::Display for SqlType {
             }
             _ => f.write_str(self.base_name()),
         }
+    }
+}
+
+/// The types that `CREATE TYPE` has defined. The parser replaces their names by their definitions.
+pub trait TypeLookup {
+    /// The type with this name.
+    fn custom_type(&self, name: &str) -> Option<SqlType>;
+}
+
+/// No custom types.
+impl TypeLookup for () {
+    fn custom_type(&self, _: &str) -> Option<SqlType> {
+        None
+    }
+}
+
+impl TypeLookup for BTreeMap<String, SqlType> {
+    fn custom_type(&self, name: &str) -> Option<SqlType> {
+        self.get(name).cloned()
     }
 }
