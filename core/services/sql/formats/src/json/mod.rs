@@ -1,0 +1,10 @@
+//! JSON to and from rows, in one pass and without a tree in between.
+
+mod read;
+mod scan;
+mod write;
+
+pub(crate) use read::{Reader, distinct};
+#[cfg(test)]
+pub(crate) use scan::is_valid;
+pub(crate) use write::{Writer, write_scalar};
