@@ -49,7 +49,7 @@ pub use local::TaskId;
 pub use metrics::Totals;
 pub use query::{Answer, Base64, Entry, QUERY_LIMIT_MAX, Query, QueryError, QueryId};
 pub use router::{QueryRouter, Threads, url_of};
-pub use schemas::RegistrySerde;
+pub use schemas::{RegistryAccess, RegistrySerde};
 pub use service::StreamService;
 pub use status::{Role, State};
 pub use thread::{Owners, StreamThread};

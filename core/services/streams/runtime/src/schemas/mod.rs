@@ -1,5 +1,6 @@
 //! The schemas that a thread's serdes use. A serde that misses one notes it here, and processing pauses until it is fetched.
 
+mod access;
 mod serdes;
 
 use std::cell::RefCell;
@@ -15,6 +16,7 @@ use crate::config::ThreadConfig;
 use crate::interrupt::{Interrupt, Result};
 use serdes::{Format, WriterSpec};
 
+pub use access::RegistryAccess;
 pub use serdes::RegistrySerde;
 
 const RETRY_MS: i64 = 1_100;

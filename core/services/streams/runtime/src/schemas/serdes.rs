@@ -41,18 +41,25 @@ pub struct RegistrySerde(WriterSpec);
 #[derive(Clone, Debug)]
 pub(super) struct WriterSpec {
     schema: SchemaText,
+    /// The registered schema that is used instead.
+    pub(super) id: Option<i32>,
     pub(super) message: Option<String>,
     subject: Option<String>,
     registers: bool,
 }
 
 impl WriterSpec {
+    pub(super) fn new(schema: SchemaText) -> Self {
+        Self { schema, id: None, message: None, subject: None, registers: true }
+    }
+
     pub(super) fn subject(&self, topic: &str, is_key: bool) -> String {
         self.subject.clone().unwrap_or_else(|| format!("{topic}-{}", if is_key { "key" } else { "value" }))
     }
 
     pub(super) fn choice(&self) -> Choice {
-        (if self.registers { Choice::Register } else { Choice::LookUp })(self.schema.clone())
+        let by_text = if self.registers { Choice::Register } else { Choice::LookUp };
+        self.id.map_or_else(|| by_text(self.schema.clone()), Choice::Id)
     }
 }
 
@@ -113,19 +120,14 @@ impl RegistrySerde {
     }
 
     fn new(format: klamm_schema::Format, schema: &str) -> Self {
-        Self(WriterSpec {
-            schema: SchemaText::new(format, schema),
-            message: None,
-            subject: None,
-            registers: true,
-        })
+        Self(WriterSpec::new(SchemaText::new(format, schema)))
     }
 }
 
 /// Converts between payloads and the JSON that `serde` reads and writes.
 #[derive(Clone, Debug)]
 pub(super) struct Format {
-    codec: Arc<dyn klamm_schema::Codec>,
+    pub(super) codec: Arc<dyn klamm_schema::Codec>,
     /// Without it, the JSON is the format's own: for JSON Schema, and for recursive types.
     plain: Option<(Schema, Json)>,
 }
@@ -161,7 +163,7 @@ struct Registered<T> {
     data: PhantomData<fn() -> T>,
 }
 
-fn schemas<'a>(cx: &SerdeContext<'a>) -> Option<&'a Schemas> {
+pub(super) fn schemas<'a>(cx: &SerdeContext<'a>) -> Option<&'a Schemas> {
     cx.resources.downcast_ref::<Schemas>().filter(|schemas| !schemas.is_mock)
 }
 
