@@ -1,0 +1,13 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "klamm.metadata" (list . "" "broker") | nindent 2 }}
+data:
+  # An upgrade compares these with its values.
+  controllers: {{ .Values.controllers | quote }}
+  protocol: {{ include "klamm.protocol" . }}
+  server.properties: |
+    {{- include "klamm.server.properties" . | nindent 4 }}
+  client.properties: |
+    {{- include "klamm.client.properties" . | nindent 4 }}
+  {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}
