@@ -18,16 +18,14 @@ use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::print_line;
-use crate::top::{Election, Look, elections, lines, rate};
+use crate::top::{Interval, KEYS, Sample, View, elections, lines, rate};
 
 /// How soon a key is noticed.
-const KEYS: Duration = Duration::from_millis(100);
-/// So many elections are remembered.
-const ELECTIONS_MAX: usize = 100;
+const KEY_POLL: Duration = Duration::from_millis(100);
 /// Lines of an output that is no terminal.
 const LINES: usize = 60;
 
-/// Shows brokers, topics and groups of any Kafka-compatible cluster, live: rates, lags, and who leads. q ends it
+/// Shows brokers, topics and groups of any Kafka-compatible cluster, live: rates, sizes, lag and elections. Press ? for the keys
 #[derive(Debug, Args)]
 pub struct Top {
     #[command(flatten)]
@@ -41,7 +39,7 @@ pub struct Top {
 }
 
 /// A look, or why there is none.
-type Looked = Result<Look, Failure>;
+type Looked = Result<Sample, Failure>;
 
 impl Top {
     pub(super) fn run(self, context: &Context) -> Outcome {
@@ -60,33 +58,30 @@ impl Top {
     }
 
     /// One picture after the other, for scripts.
-    fn print(&self, context: &Context, looks: &mpsc::Receiver<Looked>, first: Look) -> Outcome {
+    fn print(&self, context: &Context, looks: &mpsc::Receiver<Looked>, first: Sample) -> Outcome {
         let mut before = first;
         for _ in 0..self.count.unwrap_or(1) {
             let now = next(looks)?;
-            let moved = elections(&before, &now);
+            let moved = elections(&before.look, &now.look);
             if context.is_json() {
-                print_line(&as_json(&before, &now).to_string());
+                print_line(&as_json(Interval { before: &before, now: &now }).to_string());
             } else {
-                lines(&before, &now, &moved, LINES).iter().for_each(|line| print_line(line));
+                lines(&before.look, &now.look, &moved, LINES).iter().for_each(|line| print_line(line));
             }
             before = now;
         }
         Ok(())
     }
 
-    fn draw(&self, looks: &mpsc::Receiver<Looked>, first: Look, is_ended: &AtomicBool) -> io::Result<()> {
-        let (mut before, mut now) = (first.clone(), first);
-        let mut moved: Vec<Election> = Vec::new();
+    fn draw(&self, looks: &mpsc::Receiver<Looked>, first: Sample, is_ended: &AtomicBool) -> io::Result<()> {
+        let mut view = View::new(first);
         let mut trouble = String::new();
         let mut drawn = 0;
-        paint(&lines(&before, &now, &moved, height()), "collecting a second sample for the rates")?;
+        paint(&view.lines(height()), "collecting a second sample for the rates")?;
         while !is_ended.load(Ordering::Relaxed) {
             match looks.try_recv() {
-                Ok(Ok(look)) => {
-                    (before, now) = (now, look);
-                    moved.extend(elections(&before, &now));
-                    moved.drain(..moved.len().saturating_sub(ELECTIONS_MAX));
+                Ok(Ok(sample)) => {
+                    view.add(sample);
                     trouble.clear();
                     drawn += 1;
                 }
@@ -94,13 +89,13 @@ impl Top {
                 Ok(Err(failure)) => trouble = failure.to_string(),
                 Err(mpsc::TryRecvError::Disconnected) => return Ok(()),
                 Err(mpsc::TryRecvError::Empty) => match key()? {
+                    Some(Key::Pressed(code)) if !view.press(code) => return Ok(()),
                     Some(Key::End) => return Ok(()),
-                    Some(Key::Resized) => {}
+                    Some(Key::Pressed(_) | Key::Resized) => {}
                     None => continue,
                 },
             }
-            let foot = if trouble.is_empty() { "press q to quit" } else { &trouble };
-            paint(&lines(&before, &now, &moved, height()), foot)?;
+            paint(&view.lines(height()), if trouble.is_empty() { KEYS } else { &trouble })?;
             if self.count.is_some_and(|count| drawn >= count) {
                 break;
             }
@@ -113,7 +108,7 @@ impl Top {
 fn watch(mut admin: AdminSession, every: Duration) -> mpsc::Receiver<Looked> {
     let (looked, looks) = mpsc::sync_channel(1);
     std::thread::spawn(move || {
-        while looked.send(Look::take(&mut admin)).is_ok() {
+        while looked.send(Sample::take(&mut admin)).is_ok() {
             std::thread::sleep(every);
         }
     });
@@ -126,7 +121,8 @@ fn next(looks: &mpsc::Receiver<Looked>) -> Looked {
     })
 }
 
-fn as_json(before: &Look, now: &Look) -> Value {
+fn as_json(interval: Interval<'_>) -> Value {
+    let (before, now) = (&interval.before.look, &interval.now.look);
     let seconds = now.at.duration_since(before.at).as_secs_f64();
     let broker = |broker: &klamm_client::admin::ClusterBroker| {
         let load = now.loads.get(&broker.id).copied().unwrap_or_default();
@@ -134,7 +130,11 @@ fn as_json(before: &Look, now: &Look) -> Value {
     };
     let topics = now.topics.iter().map(|(name, (partitions, end))| {
         let per_second = rate(before.topics.get(name).map(|(_, end)| *end), *end, seconds);
-        json!({ "topic": &**name, "partitions": partitions, "end": end, "records_per_second": per_second })
+        let bytes = interval.topic_size(name);
+        json!({
+            "topic": &**name, "partitions": partitions, "end": end, "records_per_second": per_second,
+            "bytes": bytes, "bytes_per_second": bytes.map(|_| interval.topic_bytes(name)),
+        })
     });
     let groups = now.groups.iter().map(|group| {
         let known = before.groups.iter().find(|known| known.group == group.group);
@@ -151,22 +151,23 @@ fn as_json(before: &Look, now: &Look) -> Value {
 
 enum Key {
     End,
+    Pressed(KeyCode),
     Resized,
 }
 
 /// What somebody has pressed, if it means anything.
 fn key() -> io::Result<Option<Key>> {
-    if !event::poll(KEYS)? {
+    if !event::poll(KEY_POLL)? {
         return Ok(None);
     }
     Ok(match event::read()? {
         Event::Resize(..) => Some(Key::Resized),
-        Event::Key(KeyEvent { code: KeyCode::Char('q') | KeyCode::Esc, .. }) => Some(Key::End),
         Event::Key(KeyEvent { code: KeyCode::Char('c'), modifiers, .. })
             if modifiers.contains(KeyModifiers::CONTROL) =>
         {
             Some(Key::End)
         }
+        Event::Key(KeyEvent { code, .. }) => Some(Key::Pressed(code)),
         _ => None,
     })
 }

@@ -7,6 +7,7 @@ use klamm_client::admin::{ClusterDescription, DescribedTopic};
 use klamm_core::types::{BrokerId, Offset, TopicPartition};
 use klamm_wire::Str;
 
+use super::sample::{Partition, Sample};
 use crate::connection::{AdminSession, split};
 use crate::exit::Failure;
 use crate::groups::{PartitionLag, topic_lag};
@@ -58,17 +59,35 @@ impl Look {
     /// # Errors
     /// Nobody answers.
     pub fn take(admin: &mut AdminSession) -> Result<Self, Failure> {
+        Ok(Sample::take(admin)?.look)
+    }
+}
+
+impl Sample {
+    /// Queries the cluster. Brokers that do not respond soon are left out.
+    pub(crate) fn take(admin: &mut AdminSession) -> Result<Self, Failure> {
         let cluster = admin.describe_cluster()?;
-        let (topics, _) = split("", admin.describe_topics(None)?, Str::to_string);
-        let (loads, ills) = sum(&topics);
-        let partitions = topics.iter().flat_map(|(topic, described)| {
-            let name = |index: &i32| TopicPartition { topic: topic.clone(), partition: *index };
-            described.partitions.iter().map(move |(index, partition)| (name(index), partition.leader))
-        });
-        let leaders: BTreeMap<TopicPartition, Option<BrokerId>> = partitions.collect();
-        let topics = ends(admin, &topics, &leaders)?;
-        let groups = groups(admin)?;
-        Ok(Self { at: Instant::now(), wall_ms: now_ms(), cluster, loads, ills, leaders, topics, groups })
+        let (described, _) = split("", admin.describe_topics(None)?, Str::to_string);
+        let (loads, ills) = sum(&described);
+        let (mut leaders, mut partitions) = (BTreeMap::new(), BTreeMap::new());
+        for (topic, described) in &described {
+            for (index, state) in &described.partitions {
+                let name = TopicPartition { topic: topic.clone(), partition: *index };
+                leaders.insert(name.clone(), state.leader);
+                let (replicas, isr) = (state.replicas.clone(), state.isr.clone());
+                partitions.insert(name, Partition { replicas, isr, ..Partition::default() });
+            }
+        }
+        let topics = ends(admin, &described, &leaders, &mut partitions)?;
+        let (at, wall_ms) = (Instant::now(), now_ms());
+        sizes(admin, &mut partitions);
+        let mut lags = BTreeMap::new();
+        let groups = groups(admin, &mut lags)?;
+        Ok(Self {
+            look: Look { at, wall_ms, cluster, loads, ills, leaders, topics, groups },
+            partitions,
+            lags,
+        })
     }
 }
 
@@ -76,6 +95,7 @@ fn ends(
     admin: &mut AdminSession,
     topics: &BTreeMap<Str, DescribedTopic>,
     leaders: &BTreeMap<TopicPartition, Option<BrokerId>>,
+    partitions: &mut BTreeMap<TopicPartition, Partition>,
 ) -> Result<BTreeMap<Str, (usize, Offset)>, Failure> {
     let mut ends: BTreeMap<Str, (usize, Offset)> = topics
         .iter()
@@ -87,12 +107,28 @@ fn ends(
     for (name, listed) in admin.list_offsets_soon(asked)? {
         if let (Some((_, end)), Ok(listed)) = (ends.get_mut(&name.topic), listed) {
             *end += listed.offset;
+            partitions.entry(name).or_default().end = Some(listed.offset);
         }
     }
     Ok(ends)
 }
 
-fn groups(admin: &mut AdminSession) -> Result<Vec<GroupNow>, Failure> {
+/// A user without `Describe` on the cluster sees everything but the sizes.
+fn sizes(admin: &mut AdminSession, partitions: &mut BTreeMap<TopicPartition, Partition>) {
+    let (brokers, _) = admin.describe_log_dirs_soon().unwrap_or_default();
+    for (broker, directories) in brokers {
+        for (name, replica) in directories.iter().flat_map(|directory| &directory.replicas) {
+            if let Some(partition) = partitions.get_mut(name).filter(|_| !replica.is_future) {
+                partition.sizes.insert(broker, replica.size);
+            }
+        }
+    }
+}
+
+fn groups(
+    admin: &mut AdminSession,
+    lags: &mut BTreeMap<Str, Vec<PartitionLag>>,
+) -> Result<Vec<GroupNow>, Failure> {
     let (listed, _) = admin.list_groups_soon()?;
     let mut groups = Vec::new();
     for group in listed.into_keys().take(GROUPS_MAX) {
@@ -107,8 +143,9 @@ fn groups(admin: &mut AdminSession) -> Result<Vec<GroupNow>, Failure> {
             members: known.description.members.len(),
             lag: known.partitions.iter().filter_map(PartitionLag::lag).sum(),
             committed: known.partitions.iter().filter_map(|partition| partition.committed).sum(),
-            group,
+            group: group.clone(),
         });
+        lags.insert(group, known.partitions);
     }
     Ok(groups)
 }

@@ -37,7 +37,7 @@ pub fn elections(before: &Look, now: &Look) -> Vec<Election> {
 }
 
 impl Election {
-    fn words(&self) -> String {
+    pub(super) fn words(&self) -> String {
         let name = |id: Option<BrokerId>| id.map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
         let more = match self.count {
             1 => String::new(),
@@ -62,11 +62,9 @@ pub fn rate(before: Option<i64>, now: i64, seconds: f64) -> f64 {
     more as f64 / seconds.max(0.001)
 }
 
-/// The whole picture, for a window of so many lines. Whatever is busiest comes first.
-#[must_use]
-pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -> Vec<String> {
-    let seconds = now.at.duration_since(before.at).as_secs_f64();
-    let mut lines = vec![
+/// The cluster, the time and the health, followed by an empty line.
+pub(super) fn heading(now: &Look) -> Vec<String> {
+    vec![
         format!(
             "Cluster {}  {} UTC",
             now.cluster.cluster_id,
@@ -74,7 +72,14 @@ pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -
         ),
         now.ills.words(),
         String::new(),
-    ];
+    ]
+}
+
+/// The whole picture, for a window of so many lines. Whatever is busiest comes first.
+#[must_use]
+pub fn lines(before: &Look, now: &Look, elections: &[Election], height: usize) -> Vec<String> {
+    let seconds = now.at.duration_since(before.at).as_secs_f64();
+    let mut lines = heading(now);
     let broker = |broker: &klamm_client::admin::ClusterBroker| {
         let load = now.loads.get(&broker.id).copied().unwrap_or_default();
         let state = if broker.is_fenced { "FENCED" } else { "serving" };
