@@ -4,6 +4,8 @@
 #     docker run -p 9092:9092 klamm
 
 FROM docker.io/library/rust:1.95-slim-bookworm AS build
+# jemalloc is built with make.
+RUN apt-get update && apt-get install -y --no-install-recommends make
 COPY . /klamm
 WORKDIR /klamm
 # For `klamm --version`: docker build --build-arg KLAMM_COMMIT=$(git rev-parse --short=12 HEAD)
