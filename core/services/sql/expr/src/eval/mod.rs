@@ -1,0 +1,8 @@
+//! Compiled expressions and their evaluation.
+
+mod call;
+mod compiled;
+mod node;
+
+pub use compiled::{Compiled, CompiledAggregate, CompiledTableFunction};
+pub(crate) use node::{Condition, Node};

@@ -1,0 +1,301 @@
+//! The tree that is evaluated for each row. Columns and constants are borrowed, and never copied on the way.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use klamm_schema::Value;
+use klamm_sql_syntax::{ArithmeticOp, CompareOp, LogicalOp};
+
+use super::call::{call_scalar, with_args};
+use crate::context::{Context, EvalError};
+use crate::function::Scalar;
+use crate::value::arithmetic::{self, null_operand};
+use crate::value::{Conversion, Pattern, compare, distinct_keys, equals, test};
+
+pub(super) static NULL: Value = Value::Null;
+
+pub(crate) enum Node {
+    Constant(Value),
+    Column(usize),
+    /// A parameter of the lambda that is `up` levels above the innermost.
+    Param {
+        up: usize,
+        index: usize,
+    },
+    Field(Box<Self>, usize),
+    Element(Box<[Self; 2]>),
+    Entry(Box<[Self; 2]>),
+    Negate(Box<Self>),
+    Arithmetic {
+        op: ArithmeticOp,
+        operands: Box<[Self; 2]>,
+        scale: u32,
+    },
+    Condition(Box<Condition>),
+    Case {
+        branches: Vec<(Self, Self)>,
+        default: Box<Self>,
+    },
+    Convert(Box<Self>, Conversion),
+    Array(Vec<Self>),
+    Map(Vec<(Self, Self)>),
+    Struct(Vec<Self>),
+    Call {
+        function: Arc<dyn Scalar>,
+        args: Vec<Self>,
+        accepts_nulls: bool,
+    },
+    /// The body of a lambda, which the function that takes it evaluates.
+    Lambda(Box<Self>),
+    /// Reports a failure of the operand, and continues with NULL.
+    OrNull(Box<Self>),
+}
+
+/// An operation whose result is true or false, and never NULL.
+pub(crate) enum Condition {
+    Compare(CompareOp, Node, Node),
+    Logical(LogicalOp, Vec<Node>),
+    Not(Node),
+    IsNull(Node),
+    Between {
+        operand: Node,
+        low: Node,
+        high: Node,
+    },
+    /// The constants are sorted.
+    In {
+        operand: Node,
+        constants: Vec<Value>,
+        others: Vec<Node>,
+    },
+    Like(Node, Pattern),
+    LikeComputed {
+        operand: Node,
+        pattern: Node,
+        escape: Option<char>,
+    },
+}
+
+/// The values that an expression can refer to.
+#[derive(Clone, Copy)]
+pub(super) struct Env<'a> {
+    pub(super) row: &'a [Value],
+    /// The parameters of the innermost lambda.
+    pub(super) params: &'a [&'a Value],
+    pub(super) outer: Option<&'a Self>,
+}
+
+impl<'a> Env<'a> {
+    pub(super) fn new(row: &'a [Value]) -> Self {
+        Self { row, params: &[], outer: None }
+    }
+
+    fn param(&self, up: usize, index: usize) -> &'a Value {
+        let env = (0..up).try_fold(*self, |env, _| env.outer.copied());
+        env.and_then(|env| env.params.get(index).copied()).unwrap_or(&NULL)
+    }
+}
+
+pub(super) type Evaluated<'a> = Result<Cow<'a, Value>, EvalError>;
+
+impl Node {
+    /// The node, with its failures confined to it.
+    pub(crate) fn or_null(self) -> Self {
+        match self {
+            Self::Constant(_) | Self::Column(_) | Self::Lambda(_) | Self::OrNull(_) => self,
+            _ => Self::OrNull(Box::new(self)),
+        }
+    }
+
+    #[inline]
+    pub(super) fn eval<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
+        match self {
+            Self::Column(index) => Ok(Cow::Borrowed(env.row.get(*index).unwrap_or(&NULL))),
+            Self::Constant(value) => Ok(Cow::Borrowed(value)),
+            _ => self.operate(env, cx),
+        }
+    }
+
+    pub(super) fn eval_or_null<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Cow<'a, Value> {
+        self.eval(env, cx).unwrap_or_else(|error| {
+            cx.report(error);
+            Cow::Borrowed(&NULL)
+        })
+    }
+
+    /// The value of a boolean expression, if it is not NULL.
+    pub(super) fn truth(&self, env: &Env<'_>, cx: &mut dyn Context) -> Result<Option<bool>, EvalError> {
+        if let Self::Condition(condition) = self {
+            return condition.holds(env, cx).map(Some);
+        }
+        Ok(if let Value::Boolean(value) = *self.eval(env, cx)? { Some(value) } else { None })
+    }
+
+    fn operate<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
+        let owned = match self {
+            Self::Column(_) | Self::Constant(_) => return self.eval(env, cx),
+            Self::Param { up, index } => return Ok(Cow::Borrowed(env.param(*up, *index))),
+            Self::Field(base, index) => {
+                return base.eval(env, cx).map(|base| part(base, |it| field(it, *index)));
+            }
+            Self::Element(operands) => return subscript(operands, element, env, cx),
+            Self::Entry(operands) => return subscript(operands, entry, env, cx),
+            Self::Case { branches, default } => return case(branches, default, env, cx),
+            Self::OrNull(operand) => return Ok(operand.eval_or_null(env, cx)),
+            Self::Negate(operand) => operand.eval(env, cx).and_then(|value| arithmetic::negate(&value)),
+            Self::Convert(operand, conversion) => {
+                operand.eval(env, cx).and_then(|value| conversion.apply(&value))
+            }
+            Self::Arithmetic { op, operands, scale } => {
+                with_pair(&operands[0], &operands[1], env, cx, |left, right| {
+                    arithmetic::apply(*op, left, right, *scale)
+                })
+            }
+            Self::Condition(condition) => condition.holds(env, cx).map(Value::Boolean),
+            Self::Array(elements) => Ok(Value::Array(values(elements, env, cx))),
+            Self::Struct(fields) => Ok(Value::Struct(values(fields, env, cx))),
+            Self::Map(entries) => Ok(map(entries, env, cx)),
+            Self::Call { function, args, accepts_nulls } => {
+                with_args(args, env, cx, |args, cx| call_scalar(&**function, args, *accepts_nulls, cx))
+            }
+            // Any value but NULL, which would skip the call.
+            Self::Lambda(_) => Ok(Value::Boolean(true)),
+        };
+        owned.map(Cow::Owned)
+    }
+}
+
+impl Condition {
+    fn holds(&self, env: &Env<'_>, cx: &mut dyn Context) -> Result<bool, EvalError> {
+        match self {
+            Self::Compare(op, left, right) => {
+                with_pair(left, right, env, cx, |left, right| test(*op, left, right))
+            }
+            Self::Logical(op, operands) => logical(*op, operands, env, cx),
+            Self::Not(operand) => {
+                operand.truth(env, cx)?.map(|value| !value).ok_or_else(|| null_operand("NOT"))
+            }
+            Self::IsNull(operand) => operand.eval(env, cx).map(|value| value.is_null()),
+            Self::Between { operand, low, high } => between(operand, low, high, env, cx),
+            Self::In { operand, constants, others } => is_in(operand, constants, others, env, cx),
+            Self::Like(operand, pattern) => {
+                operand.eval(env, cx).and_then(|text| pattern.matches(like_operand(&text)?))
+            }
+            Self::LikeComputed { operand, pattern, escape } => {
+                with_pair(operand, pattern, env, cx, |text, pattern| {
+                    Pattern::new(like_operand(pattern)?, *escape).matches(like_operand(text)?)
+                })
+            }
+        }
+    }
+}
+
+#[inline]
+fn with_pair<T>(
+    left: &Node,
+    right: &Node,
+    env: &Env<'_>,
+    cx: &mut dyn Context,
+    apply: impl FnOnce(&Value, &Value) -> Result<T, EvalError>,
+) -> Result<T, EvalError> {
+    let (left, right) = (left.eval(env, cx)?, right.eval(env, cx)?);
+    apply(&left, &right)
+}
+
+fn logical(op: LogicalOp, operands: &[Node], env: &Env<'_>, cx: &mut dyn Context) -> Result<bool, EvalError> {
+    let decisive = op == LogicalOp::Or;
+    for operand in operands {
+        if operand.truth(env, cx)?.ok_or_else(|| null_operand(op))? == decisive {
+            return Ok(decisive);
+        }
+    }
+    Ok(!decisive)
+}
+
+fn between(
+    operand: &Node,
+    low: &Node,
+    high: &Node,
+    env: &Env<'_>,
+    cx: &mut dyn Context,
+) -> Result<bool, EvalError> {
+    let value = operand.eval(env, cx)?;
+    Ok(test(CompareOp::GreaterOrEqual, &value, &*low.eval(env, cx)?)?
+        && test(CompareOp::LessOrEqual, &value, &*high.eval(env, cx)?)?)
+}
+
+fn is_in(
+    operand: &Node,
+    constants: &[Value],
+    others: &[Node],
+    env: &Env<'_>,
+    cx: &mut dyn Context,
+) -> Result<bool, EvalError> {
+    let value = operand.eval(env, cx)?;
+    let mut is_found = constants.binary_search_by(|constant| compare(constant, &value)).is_ok();
+    for other in others {
+        is_found |= equals(&*other.eval(env, cx)?, &value);
+    }
+    Ok(is_found && !value.is_null())
+}
+
+fn like_operand(value: &Value) -> Result<&str, EvalError> {
+    value.as_str().ok_or_else(|| null_operand("LIKE"))
+}
+
+fn case<'a>(
+    branches: &'a [(Node, Node)],
+    default: &'a Node,
+    env: &Env<'a>,
+    cx: &mut dyn Context,
+) -> Evaluated<'a> {
+    for (condition, result) in branches {
+        if condition.truth(env, cx)?.ok_or_else(|| null_operand("WHEN"))? {
+            return result.eval(env, cx);
+        }
+    }
+    default.eval(env, cx)
+}
+
+/// The elements of a constructor. One that fails is NULL.
+fn values(nodes: &[Node], env: &Env<'_>, cx: &mut dyn Context) -> Vec<Value> {
+    nodes.iter().map(|node| node.eval_or_null(env, cx).into_owned()).collect()
+}
+
+fn map(entries: &[(Node, Node)], env: &Env<'_>, cx: &mut dyn Context) -> Value {
+    let mut value = |node: &Node| node.eval_or_null(env, cx).into_owned();
+    Value::Map(distinct_keys(entries.iter().map(|entry| (value(&entry.0), value(&entry.1))).collect()))
+}
+
+fn subscript<'a>(
+    [base, index]: &'a [Node; 2],
+    select: for<'v> fn(&'v Value, &Value) -> Option<&'v Value>,
+    env: &Env<'a>,
+    cx: &mut dyn Context,
+) -> Evaluated<'a> {
+    let (base, index) = (base.eval(env, cx)?, index.eval(env, cx)?);
+    Ok(part(base, |base| select(base, &index)))
+}
+
+/// A part of a container, or NULL. It is borrowed if the container is.
+fn part<'a>(container: Cow<'a, Value>, select: impl Fn(&Value) -> Option<&Value>) -> Cow<'a, Value> {
+    match container {
+        Cow::Borrowed(container) => Cow::Borrowed(select(container).unwrap_or(&NULL)),
+        Cow::Owned(container) => Cow::Owned(select(&container).cloned().unwrap_or_default()),
+    }
+}
+
+fn field(structure: &Value, index: usize) -> Option<&Value> {
+    if let Value::Struct(fields) = structure { fields.get(index) } else { None }
+}
+
+fn element<'v>(array: &'v Value, index: &Value) -> Option<&'v Value> {
+    let Value::Array(elements) = array else { return None };
+    let index = index.as_i64()?;
+    elements.get(usize::try_from(if index < 0 { index + elements.len() as i64 } else { index - 1 }).ok()?)
+}
+
+fn entry<'v>(map: &'v Value, key: &Value) -> Option<&'v Value> {
+    let Value::Map(entries) = map else { return None };
+    entries.iter().find(|entry| equals(&entry.0, key)).map(|entry| &entry.1)
+}
