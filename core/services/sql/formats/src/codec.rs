@@ -15,7 +15,7 @@ use crate::delimited::Delimited;
 use crate::format::FormatKind;
 use crate::layout::Layout;
 use crate::registry::{MemoryRegistry, unframed};
-use crate::{json, model};
+use crate::{json, model, rest};
 
 /// The registered schemas for which a codec keeps its conversions.
 const CONVERSIONS_MAX: usize = 64;
@@ -103,6 +103,13 @@ impl RowCodec {
         if !self.layout().is_unwrapped {
             Arc::make_mut(&mut self.json).only(used);
         }
+        self
+    }
+
+    /// Reads a JSON string for a DATE, TIME or TIMESTAMP as `CAST` does, as the REST API needs it.
+    #[must_use]
+    pub fn with_text_times(mut self) -> Self {
+        Arc::make_mut(&mut self.json).parse_times_with(rest::parse_time);
         self
     }
 

@@ -1,6 +1,6 @@
 //! A format with the columns that it holds.
 
-use klamm_schema::{Definition, Value};
+use klamm_schema::{Definition, Schema, Value};
 use klamm_sql_syntax::{SqlError, SqlType, StructField};
 use serde::{Deserialize, Serialize};
 
@@ -79,6 +79,11 @@ impl Layout {
             [only] if self.is_unwrapped => only.ty.clone(),
             columns => SqlType::Struct(columns.into()),
         }
+    }
+
+    /// [`Self::ty`] in the shared data model.
+    pub fn schema(&self) -> Schema {
+        model::schema(&self.ty())
     }
 
     /// Whether a row must be written as a null key or value. A serde cannot do that itself.

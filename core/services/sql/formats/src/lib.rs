@@ -17,7 +17,9 @@ mod json;
 mod layout;
 mod model;
 mod options;
+mod print;
 mod registry;
+pub mod rest;
 mod scalar;
 #[cfg(test)]
 mod tests;
@@ -26,4 +28,5 @@ pub use codec::RowCodec;
 pub use format::{Format, FormatKind, Nullable, Side};
 pub use layout::Layout;
 pub use options::FormatOptions;
+pub use print::Printer;
 pub use registry::{MemoryRegistry, Registered};

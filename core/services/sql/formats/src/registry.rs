@@ -47,6 +47,11 @@ impl MemoryRegistry {
         self.by_id(id)
     }
 
+    /// The ids of the versions of a subject, in order.
+    pub fn versions(&self, subject: &str) -> Vec<i32> {
+        self.lock().subjects.get(subject).cloned().unwrap_or_default()
+    }
+
     /// The schema with an id.
     pub fn by_id(&self, id: i32) -> Option<Registered> {
         self.lock().by_id.get(&id).map(|definition| Registered { id, definition: definition.clone() })

@@ -7,7 +7,7 @@ use klamm_streams_core::{Codec as _, SerdeContext};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use crate::{Format, FormatKind, Layout, MemoryRegistry, RowCodec, json, scalar};
+use crate::{Format, FormatKind, Layout, MemoryRegistry, Printer, RowCodec, json, rest, scalar};
 
 fn runner(cases: u32) -> TestRunner {
     let config = Config { cases, failure_persistence: None, ..Config::default() };
@@ -151,4 +151,38 @@ fn a_layout_has_a_stable_stored_form() {
     for kind in FormatKind::ALL {
         assert_eq!(serde_json::to_value(kind).unwrap(), kind.name());
     }
+}
+
+#[test]
+fn the_rest_api_has_times_as_text() {
+    let columns = [("T", SqlType::array(SqlType::Timestamp)), ("D", SqlType::Date), ("B", SqlType::Bytes)];
+    let row = read(
+        &codec(FormatKind::Json, &columns).with_text_times(),
+        r#"{"t":["1970-01-02",1],"d":"1971","b":"/w=="}"#,
+    );
+    let mut out = Vec::new();
+    rest::write_row(columns.iter().map(|(_, ty)| ty), &row.unwrap(), &mut out);
+    let expected = r#"[["1970-01-02T00:00:00.000","1970-01-01T00:00:00.001"],"1971-01-01","/w=="]"#;
+    assert_eq!(String::from_utf8(out).unwrap(), expected);
+}
+
+#[test]
+fn print_names_the_formats_whenever_they_change() {
+    let mut printer = Printer::default();
+    let mut print = |key: Option<&[u8]>, value: &[u8]| {
+        printer.format((2, 1), [key, Some(value)], &[None, None]).join("\n")
+    };
+    let record = |rest: &str| format!("rowtime: 1970/01/01 00:00:00.001 Z, key: {rest}, partition: 2");
+    let formats = "Key format: unknown, no data processed\nValue format: JSON or KAFKA_STRING";
+    assert_eq!(print(None, b"{}"), format!("{formats}\n{}", record("<null>, value: {}")));
+    assert_eq!(print(None, b"[1]"), record("<null>, value: [1]"));
+    let formats = "Key format: HOPPING(KAFKA_STRING) or TUMBLING(KAFKA_STRING)\nValue format: KAFKA_STRING";
+    assert_eq!(
+        print(Some(b"k\0\0\0\0\0\0\0\x09"), b"a,b"),
+        format!("{formats}\n{}", record("[k@9/-], value: a,b"))
+    );
+    assert_eq!(
+        print(None, b"\x1b[m"),
+        format!("Value format: unknown\n{}", record("<null>, value: \\x1B[m"))
+    );
 }

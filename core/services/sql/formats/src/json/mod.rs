@@ -5,6 +5,5 @@ mod scan;
 mod write;
 
 pub(crate) use read::{Reader, distinct};
-#[cfg(test)]
 pub(crate) use scan::is_valid;
-pub(crate) use write::{Writer, write_scalar};
+pub(crate) use write::{Writer, write_scalar, write_string};

@@ -58,6 +58,11 @@ impl Reader {
         Self { root: Node::new(ty), parse_time: scalar::parse }
     }
 
+    /// Reads times in strings with this function, and not as numbers.
+    pub(crate) fn parse_times_with(&mut self, parse_time: ParseTime) {
+        self.parse_time = parse_time;
+    }
+
     /// Leaves the fields of the outermost struct null for which `used` is false.
     pub(crate) fn only(&mut self, used: &[bool]) {
         if let Node::Struct(Fields { fields, .. }) = &mut self.root {

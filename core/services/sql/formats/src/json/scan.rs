@@ -7,7 +7,6 @@ use klamm_schema::{DataError, limits};
 pub(super) type Result<T> = std::result::Result<T, DataError>;
 
 /// Whether the text is exactly one JSON value.
-#[cfg(test)]
 pub(crate) fn is_valid(text: &str) -> bool {
     let mut scanner = Scanner::new(text);
     scanner.skip(0).is_ok() && scanner.peek().is_err()
