@@ -1,0 +1,151 @@
+//! Functions of strings that contain JSON.
+
+use klamm_java::number;
+use klamm_schema::Value;
+use klamm_sql_expr::{Args, Call, Function, Overload, double_text, hash_map_order, to_text};
+use klamm_sql_syntax::SqlType;
+
+use crate::define::{Bound, Define, Outcome, Prepared, implementation};
+use crate::java::encoding::Encoding;
+use crate::java::json::{self, Json};
+use crate::limits;
+use crate::values::{Typed, size, string};
+
+const CATEGORY: &str = "JSON";
+
+pub(super) fn functions() -> Vec<Function> {
+    vec![
+        Function::new(
+            "EXTRACTJSONFIELD",
+            CATEGORY,
+            r#"The value at a path such as $.items[0]["unit price"], with indexes from 0; NULL if there is none. A string is returned without quotes, anything else as JSON."#,
+        )
+        .bound(&["(json STRING, path STRING) -> STRING"], extract)
+        .example(r#"EXTRACTJSONFIELD('{"a": [7, 8]}', '$.a[1]')"#, "'8'"),
+        Function::new("IS_JSON_STRING", CATEGORY, "Whether the text begins with a valid JSON value; false for NULL.")
+            .nullable(&["(text STRING) -> BOOLEAN"], |args| Ok(Value::Boolean(Json::parse(args[0].text()).is_ok()))),
+        Function::new(
+            "JSON_ARRAY_CONTAINS",
+            CATEGORY,
+            "Whether a JSON array contains a boolean, number, string or null; false if the text is not a JSON array.",
+        )
+        .nullable(&["(json STRING, value ANY) -> BOOLEAN"], array_contains)
+        .example("JSON_ARRAY_CONTAINS('[1, 2]', 2)", "true"),
+        Function::new("JSON_ARRAY_LENGTH", CATEGORY, "The length of a JSON array; NULL for other values.")
+            .strict(&["(json STRING) -> INT"], |args| Ok(Json::parse(args[0].text())?.items().map_or(Value::Null, |it| size(it.len())))),
+        Function::new(
+            "JSON_CONCAT",
+            CATEGORY,
+            "Merges JSON objects; the last value of a key wins. Otherwise concatenates arrays, and treats any other value \
+             as an array of one element.",
+        )
+        .strict(&["(json STRING...) -> STRING"], concatenate)
+        .example("JSON_CONCAT('[1, 2]', '3')", "'[1,2,3]'"),
+        Function::new("JSON_ITEMS", CATEGORY, "The elements of a JSON array, each as JSON; NULL for other values.")
+            .strict(&["(json STRING) -> ARRAY<STRING>"], items),
+        Function::new("JSON_KEYS", CATEGORY, "The keys of a JSON object; NULL for other values.")
+            .strict(&["(json STRING) -> ARRAY<STRING>"], keys),
+        Function::new("JSON_RECORDS", CATEGORY, "The members of a JSON object, each value as JSON; NULL for other values.")
+            .strict(&["(json STRING) -> MAP<STRING, STRING>"], records)
+            .example(r#"JSON_RECORDS('{"a": "x", "b": 1}')"#, r#"{a="x", b=1}"#),
+        Function::new("TO_JSON_STRING", CATEGORY, "A value as JSON. NULL gives 'null'; dates, times and bytes (in Base64) become strings.")
+            .with(Overload::bound_scalar("(value ANY) -> STRING", to_json).accept_nulls())
+            .example("TO_JSON_STRING(STRUCT(id := 1))", r#"'{"ID":1}'"#),
+    ]
+}
+
+fn extract(call: &mut Call<'_>) -> Bound {
+    let path = Prepared::new(call, 1, json::path);
+    implementation(move |args| {
+        let document = Json::parse(args[0].text())?;
+        let Some(found) = path.get(args)?.iter().try_fold(document, |value, step| value.child(step)) else {
+            return Ok(Value::Null);
+        };
+        found.string().map_or_else(|| found.text(), Ok).map(string)
+    })
+}
+
+fn array_contains(args: Args<'_>) -> Outcome {
+    let is_match = |item: Json<'_>| {
+        let source = item.source();
+        match &args[1] {
+            Value::Null => source == "null",
+            Value::Boolean(truth) => source.parse() == Ok(*truth),
+            Value::Int32(_) | Value::Int64(_) => source.parse() == Ok(args[1].integer()),
+            Value::Float64(number) => source.contains(['.', 'e', 'E']) && source.parse() == Ok(*number),
+            Value::Decimal(decimal) => {
+                source.contains(['.', 'e', 'E'])
+                    && source.parse() == Ok(number::decimal_to_float::<f64>(decimal))
+            }
+            Value::String(text) => item.string().is_some_and(|it| *it == **text),
+            _ => false,
+        }
+    };
+    let items = Json::parse(args[0].text()).ok().and_then(Json::items);
+    Ok(Value::Boolean(items.into_iter().flatten().any(is_match)))
+}
+
+fn concatenate(args: Args<'_>) -> Outcome {
+    limits::check_bytes(args.values().iter().map(|it| it.text().len()).sum())?;
+    let values = args.values().iter().map(|it| Json::parse(it.text())).collect::<Result<Vec<_>, _>>()?;
+    let write = |out: &mut String, value: Json<'_>| value.text().map(|text| out.push_str(&text));
+    let mut out = String::new();
+    match values.iter().map(|it| it.members()).collect::<Option<Vec<_>>>() {
+        Some(objects) => json::write_object(&mut out, json::without_duplicates(objects.concat()), write)?,
+        None => json::write_array(
+            &mut out,
+            values.iter().flat_map(|it| it.items().unwrap_or_else(|| vec![*it])),
+            write,
+        )?,
+    }
+    Ok(string(out))
+}
+
+fn items(args: Args<'_>) -> Outcome {
+    let Some(items) = Json::parse(args[0].text())?.items() else { return Ok(Value::Null) };
+    items.into_iter().map(|item| item.text().map(string)).collect::<Result<_, _>>().map(Value::Array)
+}
+
+fn keys(args: Args<'_>) -> Outcome {
+    let Some(members) = Json::parse(args[0].text())?.members() else { return Ok(Value::Null) };
+    Ok(Value::Array(members.into_iter().map(|(key, _)| string(key)).collect()))
+}
+
+fn records(args: Args<'_>) -> Outcome {
+    let Some(members) = Json::parse(args[0].text())?.members() else { return Ok(Value::Null) };
+    let entries = members.into_iter().map(|(key, value)| Ok((string(key), string(value.text()?))));
+    entries.collect::<Result<_, _>>().map(Value::Map)
+}
+
+fn to_json(call: &mut Call<'_>) -> Bound {
+    let ty = call.ty(0).cloned().unwrap_or(SqlType::String);
+    implementation(move |args| {
+        let mut out = String::new();
+        write_value(&mut out, &args[0], &ty).map(|()| string(out))
+    })
+}
+
+fn write_value(out: &mut String, value: &Value, ty: &SqlType) -> Result<(), String> {
+    match (value, ty) {
+        (Value::Null, _) => out.push_str("null"),
+        (Value::Array(items), SqlType::Array(element)) => {
+            json::write_array(out, items, |out, item| write_value(out, item, element))?
+        }
+        (Value::Map(entries), SqlType::Map(key_type, value_type)) => {
+            let members =
+                hash_map_order(entries).into_iter().map(|(key, value)| (to_text(key, key_type), value));
+            json::write_object(out, members, |out, value| write_value(out, value, value_type))?;
+        }
+        (Value::Struct(values), SqlType::Struct(fields)) => {
+            let members = fields.iter().zip(values).map(|(field, value)| (&field.name, (value, &field.ty)));
+            json::write_object(out, members, |out, (value, ty)| write_value(out, value, ty))?;
+        }
+        (Value::Bytes(bytes), _) => json::write_string(out, &Encoding::Base64.to_text(bytes)),
+        (Value::Float64(number), _) if number.is_finite() => out.push_str(&double_text(*number)),
+        (Value::Boolean(_) | Value::Int32(_) | Value::Int64(_) | Value::Decimal(_), _) => {
+            out.push_str(&to_text(value, ty))
+        }
+        _ => json::write_string(out, &to_text(value, ty)),
+    }
+    limits::check_bytes(out.len())
+}

@@ -1,0 +1,88 @@
+//! Functions that apply lambdas to the elements of arrays and the entries of maps.
+
+use klamm_schema::Value;
+use klamm_sql_expr::{Args, Context, EvalError, Function, Overload, hash_map_order};
+
+use crate::values::{self, Typed};
+
+const CATEGORY: &str = "LAMBDA";
+
+pub(super) fn functions() -> Vec<Function> {
+    vec![
+        Function::new("FILTER", CATEGORY, "The elements or entries for which the lambda is true.")
+            .with(Overload::scalar("(array ARRAY<T>, test (T) => BOOLEAN) -> ARRAY<T>", filter_array))
+            .with(Overload::scalar("(map MAP<K, V>, test (K, V) => BOOLEAN) -> MAP<K, V>", filter_map))
+            .example("FILTER(ARRAY[1, 2, 3], x => x > 1)", "[2, 3]"),
+        Function::new(
+            "TRANSFORM",
+            CATEGORY,
+            "Applies a lambda to each element. For a map, one lambda computes the keys, which must be distinct, \
+             and another the values, which must not be NULL.",
+        )
+        .with(Overload::scalar("(array ARRAY<T>, element (T) => R) -> ARRAY<R>", transform_array))
+        .with(Overload::scalar("(map MAP<K, V>, key (K, V) => R, value (K, V) => T) -> MAP<R, T>", transform_map))
+        .example("TRANSFORM(ARRAY[1, 2], x => x * 10)", "[10, 20]"),
+        Function::new(
+            "REDUCE",
+            CATEGORY,
+            "Combines a state with each element or entry in turn. A NULL collection leaves the initial state; \
+             if that is NULL, so is the result.",
+        )
+        .with(Overload::scalar("(array ARRAY<T>, initial S, combine (S, T) => S) -> S", reduce).accept_nulls())
+        .with(Overload::scalar("(map MAP<K, V>, initial S, combine (S, K, V) => S) -> S", reduce).accept_nulls())
+        .example("REDUCE(ARRAY[1, 2, 3], 0, (sum, x) => sum + x)", "6"),
+    ]
+}
+
+fn passes(args: Args<'_>, params: &[&Value], cx: &mut dyn Context) -> Result<bool, EvalError> {
+    match args.apply(1, params, cx)? {
+        Value::Boolean(truth) => Ok(truth),
+        _ => Err(EvalError::new("the lambda returned NULL")),
+    }
+}
+
+fn filter_array(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let mut kept = Vec::new();
+    for item in args[0].items() {
+        kept.extend(passes(args, &[item], cx)?.then(|| item.clone()));
+    }
+    Ok(Value::Array(kept))
+}
+
+fn filter_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let mut kept = Vec::new();
+    for entry in args[0].entries() {
+        kept.extend(passes(args, &[&entry.0, &entry.1], cx)?.then(|| entry.clone()));
+    }
+    Ok(Value::Map(kept))
+}
+
+fn transform_array(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    args[0].items().iter().map(|item| args.apply(1, &[item], cx)).collect::<Result<_, _>>().map(Value::Array)
+}
+
+fn transform_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let mut entries = Vec::new();
+    for (key, value) in args[0].entries() {
+        entries.push((args.apply(1, &[key, value], cx)?, args.apply(2, &[key, value], cx)?));
+    }
+    let result = values::map(entries);
+    if result.entries().len() < args[0].entries().len() {
+        return Err(EvalError::new("the lambda returned the same key twice"));
+    }
+    if result.entries().iter().any(|entry| entry.1.is_null()) {
+        return Err(EvalError::new("the lambda returned a NULL value"));
+    }
+    Ok(result)
+}
+
+fn reduce(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let initial = args[1].clone();
+    match &args[0] {
+        _ if initial.is_null() => Ok(initial),
+        Value::Map(entries) => hash_map_order(entries)
+            .into_iter()
+            .try_fold(initial, |state, (key, value)| args.apply(2, &[&state, key, value], cx)),
+        array => array.items().iter().try_fold(initial, |state, item| args.apply(2, &[&state, item], cx)),
+    }
+}
