@@ -6,4 +6,4 @@ pub mod number;
 mod regex;
 mod regex_syntax;
 
-pub use regex::{Regex, RegexError, Replacement};
+pub use regex::{Match, Regex, RegexError, Replacement};

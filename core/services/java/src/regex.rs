@@ -1,6 +1,7 @@
 //! `java.util.regex`.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::regex_syntax::{self, Translation};
@@ -38,9 +39,12 @@ struct Compiled {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replacement(Vec<Piece>);
 
+/// A match of a [`Regex`] in a text.
+pub struct Match<'a>(fancy_regex::Captures<'a, str>);
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Piece {
-    Char(char),
+    Text(String),
     Group(usize),
 }
 
@@ -83,15 +87,15 @@ impl Regex {
         let (mut pieces, mut chars) = (Vec::new(), text.chars());
         while let Some(next) = chars.next() {
             pieces.push(match next {
-                '\\' => {
-                    Piece::Char(chars.next().ok_or(RegexError("the replacement ends in a backslash".into()))?)
-                }
+                '\\' => Piece::Text(
+                    chars.next().ok_or(RegexError("the replacement ends in a backslash".into()))?.into(),
+                ),
                 '$' => {
                     let (group, rest) = self.reference(chars.as_str())?;
                     chars = rest.chars();
                     Piece::Group(group)
                 }
-                other => Piece::Char(other),
+                other => Piece::Text(other.into()),
             });
         }
         Ok(Replacement(pieces))
@@ -102,20 +106,35 @@ impl Regex {
     /// # Errors
     /// The match exceeds the backtracking limit.
     pub fn replace_first(&self, text: &str, replacement: &Replacement) -> Result<String, RegexError> {
-        let captures = self.0.anywhere.captures(text).map_err(|_| self.exhausted())?;
-        let Some((found, captures)) = captures.and_then(|all| Some((all.get(0)?, all))) else {
+        let Some(found) = self.find_all(text).next().transpose()? else {
             return Ok(text.into());
         };
-        let mut result = text[..found.start()].to_owned();
-        for piece in &replacement.0 {
-            match *piece {
-                Piece::Char(literal) => result.push(literal),
-                Piece::Group(group) => {
-                    result.push_str(captures.get(group).map_or("", |group| group.as_str()))
-                }
-            }
-        }
-        Ok(result + &text[found.end()..])
+        let mut result = text[..found.range().start].to_owned();
+        result.extend(found.expand(replacement));
+        Ok(result + &text[found.range().end..])
+    }
+
+    /// The successive results of `Matcher.find`. An error, which is the last item, means that a match exceeds
+    /// the backtracking limit.
+    pub fn find_all<'a>(&self, text: &'a str) -> impl Iterator<Item = Result<Match<'a>, RegexError>> {
+        let mut next = Some(0);
+        std::iter::from_fn(move || {
+            let captures =
+                self.0.anywhere.captures_from_pos(text, next.take()?).map_err(|_| self.exhausted());
+            Some(captures.transpose()?.map(Match).inspect(|found| {
+                let Range { start, end } = found.range();
+                next = if start < end {
+                    Some(end)
+                } else {
+                    text[end..].chars().next().map(|it| end + it.len_utf8())
+                };
+            }))
+        })
+    }
+
+    /// The number of capturing groups.
+    pub fn group_count(&self) -> usize {
+        self.0.groups.len()
     }
 
     /// The group that the text after a `$` refers to, and the rest of that text.
@@ -137,6 +156,26 @@ impl Regex {
 
     fn exhausted(&self) -> RegexError {
         RegexError(format!("the regular expression {} exceeds the backtracking limit", self.as_str()))
+    }
+}
+
+impl<'a> Match<'a> {
+    /// The position in the text, in bytes.
+    pub fn range(&self) -> Range<usize> {
+        self.0.get(0).map_or(0..0, |whole| whole.range())
+    }
+
+    /// The text of a group, unless it took no part in the match. Group 0 is the whole match.
+    pub fn group(&self, number: usize) -> Option<&'a str> {
+        self.0.get(number).map(|group| group.as_str())
+    }
+
+    /// The parts of the text that replaces this match.
+    pub fn expand<'b>(&'b self, replacement: &'b Replacement) -> impl Iterator<Item = &'b str> {
+        replacement.0.iter().map(|piece| match piece {
+            Piece::Text(text) => text.as_str(),
+            Piece::Group(group) => self.group(*group).unwrap_or(""),
+        })
     }
 }
 
