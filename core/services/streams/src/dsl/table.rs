@@ -55,6 +55,18 @@ impl<K: Data, V: Data> KTable<K, V> {
         KStream::new(self.base.derive(node, self.base.serdes.clone()), false)
     }
 
+    /// The updates of the table, each with the new and the previous row. This may give the table a store.
+    pub fn to_stream_with_previous(&self) -> KStream<K, (Option<V>, Option<V>)> {
+        let operator = from_fn(|cx, mut record: Record<K, Change<V>>| {
+            let rows = record.value.take().map(|change| (change.new, change.old));
+            cx.forward(record.with_value(rows))
+        });
+        let graph = &mut *self.base.graph();
+        self.enable_old_values(graph, true);
+        let node = self.base.add(graph, "KTABLE-TOSTREAM-", operator);
+        KStream::new(self.base.derive(node, self.base.serdes.of_key()), false)
+    }
+
     /// Keeps the rows that satisfy the predicate; the others are deleted.
     pub fn filter(&self, predicate: impl Fn(&K, &V) -> bool + Send + Sync + 'static) -> Self {
         self.add_filter(predicate, None)

@@ -49,6 +49,8 @@ pub struct Failure<'a> {
     pub error: &'a Error,
     /// The input record. There is none in a punctuation, or when a cache is flushed.
     pub record: Option<RawRecord<'a>>,
+    /// The system time.
+    pub system_time_ms: i64,
 }
 
 /// The decision of an [`ErrorHandler`].
@@ -61,6 +63,8 @@ pub enum Response {
     Continue,
     /// Skip the record in the failed processor, and write it to this topic.
     DeadLetter(Str),
+    /// Skip the record in the failed processor, and write this value without a key to this topic.
+    Report(Str, Vec<u8>),
 }
 
 type Decide = dyn Fn(&Failure<'_>) -> Response + Send + Sync;

@@ -13,7 +13,7 @@ use super::punctuation::Punctuations;
 use super::{AnyOperator, PunctuationType, Schedule, TaskConfig, TaskStats};
 use crate::error::{Error, Position, Result};
 use crate::flaw::OperatorFlaw;
-use crate::output::{Output, OutputRecord};
+use crate::output::{Output, OutputRecord, Partitioning};
 use crate::processor::Stores;
 use crate::record::{Data, Record};
 use crate::serdes::SerdeContext;
@@ -77,6 +77,19 @@ impl<'a> Context<'a> {
     /// Writes a record to a topic.
     pub(crate) fn send(&mut self, record: OutputRecord<'_>) {
         self.output.push(record);
+    }
+
+    /// Writes a value without a key, and with the system time, to any topic.
+    pub(crate) fn report(&mut self, topic: &Str, value: &[u8]) {
+        let (partitioning, timestamp) = (Partitioning::Default, self.now_ms);
+        self.send(OutputRecord {
+            topic,
+            partitioning,
+            timestamp,
+            key: None,
+            value: Some(value),
+            headers: &[],
+        });
     }
 
     /// Counts a record that is dropped, for example because it is late or has no key.

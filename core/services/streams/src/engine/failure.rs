@@ -66,11 +66,15 @@ impl Context<'_> {
         };
         let (Some(decide), None) = (handler.0, &self.shared.failure) else { return Err(self.fail(error)) };
         let error = error.at(&self.planned().name, self.position());
-        let failure =
-            Failure { error: &error, record: self.shared.current.map(|_| self.shared.copy.record()) };
+        let record = self.shared.current.map(|_| self.shared.copy.record());
+        let failure = Failure { error: &error, record, system_time_ms: self.now_ms };
         let topic = match catch_unwind(AssertUnwindSafe(|| decide(&failure))) {
             Ok(Response::Continue) => self.shared.config.dead_letter_topic.clone(),
             Ok(Response::DeadLetter(topic)) => Some(topic),
+            Ok(Response::Report(topic, value)) => {
+                self.report(&topic, &value);
+                None
+            }
             Ok(Response::Fail) => return Err(self.fail(error)),
             Err(panic) => {
                 let reason =

@@ -26,7 +26,7 @@ pub struct RawRecord<'a> {
     pub headers: &'a [Header],
 }
 
-type Extract<K, V> = dyn Fn(&Record<K, V>, i64) -> i64 + Send + Sync;
+type Extract<K, V> = dyn Fn(&Record<K, V>, i64) -> Result<i64, ErrorKind> + Send + Sync;
 
 /// Chooses the timestamp of an input record.
 pub struct TimestampExtractor<K, V>(Rule<K, V>);
@@ -63,6 +63,13 @@ impl<K: Data, V: Data> TimestampExtractor<K, V> {
     /// A function of the decoded record and of the highest timestamp of its partition so far, which is -1 at first. The record
     /// is dropped if the result is negative.
     pub fn new(extract: impl Fn(&Record<K, V>, i64) -> i64 + Send + Sync + 'static) -> Self {
+        Self::fallible(move |record, partition_time| Ok(extract(record, partition_time)))
+    }
+
+    /// [`Self::new`] with a function that can fail. The handler for that kind of error decides what happens.
+    pub fn fallible(
+        extract: impl Fn(&Record<K, V>, i64) -> Result<i64, ErrorKind> + Send + Sync + 'static,
+    ) -> Self {
         Self(Rule::Custom(Arc::new(extract)))
     }
 }
@@ -136,7 +143,7 @@ impl<K: Data, V: Data> AnySource for Source<K, V> {
             Rule::Fail if raw.timestamp < 0 => return Err(invalid_timestamp(raw.timestamp)),
             Rule::Fail => raw.timestamp,
             Rule::WallClock => input.now_ms,
-            Rule::Custom(extract) => extract(&record, input.partition_time),
+            Rule::Custom(extract) => extract(&record, input.partition_time).map_err(Undecoded::Failed)?,
         };
         self.head = (timestamp >= 0).then(|| record.with_timestamp(timestamp));
         Ok(timestamp)

@@ -12,6 +12,8 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use klamm_wire::Str;
+
 pub use attach::processor_fn;
 pub use builder::StoreBuilder;
 pub use key_value::KeyValueStore;
@@ -88,6 +90,12 @@ impl<'a, K: Data, V: Data> ProcessorContext<'a, K, V> {
             index.ok_or_else(|| Error::new(format_args!("it has no child named {child}")))?,
             record,
         )
+    }
+
+    /// Writes a value without a key to a topic that is not part of the topology, such as a log. The record has the system
+    /// time, and is in the same transaction as the other output.
+    pub fn report(&mut self, topic: &Str, value: &[u8]) {
+        self.cx.report(topic, value);
     }
 
     /// The stores that the processor was added with, and the global stores.
