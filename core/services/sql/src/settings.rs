@@ -1,0 +1,204 @@
+//! The settings of a session or a server.
+
+use std::collections::BTreeMap;
+
+use klamm_sql_formats::FormatKind;
+use klamm_sql_syntax::SqlError;
+use serde::{Deserialize, Serialize};
+
+pub(crate) const KEY_FORMAT: &str = "ksql.persistence.default.format.key";
+pub(crate) const VALUE_FORMAT: &str = "ksql.persistence.default.format.value";
+pub(crate) const WRAP_SINGLE_VALUES: &str = "ksql.persistence.wrap.single.values";
+pub(crate) const TOPIC_PREFIX: &str = "ksql.output.topic.name.prefix";
+pub(crate) const THROW_ON_INVALID_TIMESTAMP: &str = "ksql.timestamp.throw.on.invalid";
+pub(crate) const FAIL_ON_DESERIALIZATION: &str = "ksql.fail.on.deserialization.error";
+pub(crate) const REPLACE_ENABLED: &str = "ksql.create.or.replace.enabled";
+pub(crate) const INSERT_VALUES_ENABLED: &str = "ksql.insert.into.values.enabled";
+pub(crate) const FINAL_ENABLED: &str = "ksql.suppress.enabled";
+pub(crate) const SOURCE_TABLES_ENABLED: &str = "ksql.source.table.materialization.enabled";
+pub(crate) const PULL_ENABLED: &str = "ksql.pull.queries.enable";
+pub(crate) const STREAM_PULL_ENABLED: &str = "ksql.query.pull.stream.enabled";
+pub(crate) const SCAN_ENABLED: &str = "ksql.query.pull.table.scan.enabled";
+pub(crate) const PULL_ROWS_MAX: &str = "ksql.query.pull.max.buffered.rows";
+pub(crate) const QUERIES_MAX: &str = "ksql.query.persistent.active.limit";
+pub(crate) const IDLE_TIMEOUT: &str = "ksql.windows.idle.timeout.ms";
+
+/// Settings of Kafka Streams and of its clients have this prefix, which SET does not demand.
+const STREAMS_PREFIX: &str = "ksql.streams.";
+
+/// The values that a setting accepts.
+#[derive(Clone, Copy)]
+enum Kind {
+    Flag,
+    Number { min: i64 },
+    Choice(&'static [&'static str]),
+    Format,
+    Text,
+}
+
+use Kind::{Choice, Flag, Format, Number, Text};
+
+/// Names, defaults and kinds. An empty default means that there is none.
+const DEFINITIONS: &[(&str, &str, Kind)] = &[
+    (KEY_FORMAT, "KAFKA", Format),
+    (VALUE_FORMAT, "", Format),
+    (WRAP_SINGLE_VALUES, "", Flag),
+    (TOPIC_PREFIX, "", Text),
+    (THROW_ON_INVALID_TIMESTAMP, "false", Flag),
+    (FAIL_ON_DESERIALIZATION, "false", Flag),
+    (REPLACE_ENABLED, "true", Flag),
+    (INSERT_VALUES_ENABLED, "true", Flag),
+    (FINAL_ENABLED, "true", Flag),
+    (SOURCE_TABLES_ENABLED, "true", Flag),
+    (PULL_ENABLED, "true", Flag),
+    (STREAM_PULL_ENABLED, "true", Flag),
+    (SCAN_ENABLED, "true", Flag),
+    (PULL_ROWS_MAX, "100000", Number { min: 1 }),
+    (QUERIES_MAX, "2147483647", Number { min: 0 }),
+    (IDLE_TIMEOUT, "", Number { min: 1 }),
+    ("ksql.functions.collect_list.limit", "", Number { min: i64::MIN }),
+    ("ksql.functions.collect_set.limit", "", Number { min: i64::MIN }),
+    ("ksql.cast.strings.preserve.nulls", "true", Flag),
+    ("ksql.nested.error.set.null", "true", Flag),
+    ("ksql.query.pull.enable.standby.reads", "false", Flag),
+    ("ksql.variable.substitution.enable", "true", Flag),
+    ("ksql.streams.auto.offset.reset", "", Choice(&["earliest", "latest"])),
+    (
+        "ksql.streams.processing.guarantee",
+        "at_least_once",
+        Choice(&["at_least_once", "exactly_once", "exactly_once_v2"]),
+    ),
+    ("ksql.streams.commit.interval.ms", "2000", Number { min: 0 }),
+    ("ksql.streams.cache.max.bytes.buffering", "10000000", Number { min: 0 }),
+    ("ksql.streams.statestore.cache.max.bytes", "", Number { min: 0 }),
+    ("ksql.streams.max.task.idle.ms", "0", Number { min: -1 }),
+];
+
+/// Settings of ksqlDB that scripts often have, and that change nothing here.
+const WITHOUT_EFFECT: &[(&str, Kind)] = &[
+    ("ksql.headers.columns.enabled", Flag),
+    ("ksql.lambdas.enabled", Flag),
+    ("ksql.rowpartition.rowoffset.enabled", Flag),
+    ("ksql.runtime.feature.shared.enabled", Flag),
+    ("ksql.query.pull.interpreter.enabled", Flag),
+    ("ksql.query.pull.limit.clause.enabled", Flag),
+    ("ksql.query.pull.range.scan.enabled", Flag),
+    ("ksql.query.pull.max.allowed.offset.lag", Number { min: 0 }),
+    ("ksql.query.push.v2.enabled", Flag),
+    ("ksql.suppress.buffer.size.bytes", Number { min: -1 }),
+    ("ksql.streams.num.stream.threads", Number { min: 1 }),
+    ("ksql.streams.max.poll.records", Number { min: 1 }),
+    ("ksql.streams.topology.optimization", Text),
+];
+
+/// The values that differ from the defaults. Names are those of ksqlDB.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Settings(BTreeMap<String, String>);
+
+impl Settings {
+    /// Sets a value. A setting of Kafka Streams may be named with or without `ksql.streams.`.
+    ///
+    /// # Errors
+    /// If the name is unknown or the value is invalid.
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), SqlError> {
+        let (name, _, kind) = find(name).ok_or_else(|| unknown(name))?;
+        let value = kind.normalize(value).map_err(|expected| {
+            SqlError::new(format!("Invalid value '{value}' for {name}: expected {expected}"))
+        })?;
+        self.0.insert(name.to_owned(), value);
+        Ok(())
+    }
+
+    /// Restores the default, and returns the previous value.
+    ///
+    /// # Errors
+    /// If the name is unknown.
+    pub fn unset(&mut self, name: &str) -> Result<Option<String>, SqlError> {
+        let (name, ..) = find(name).ok_or_else(|| unknown(name))?;
+        Ok(self.0.remove(name))
+    }
+
+    /// Whether a setting has this name.
+    pub fn is_known(name: &str) -> bool {
+        find(name).is_some()
+    }
+
+    /// The value or the default, if there is one. Flags and choices are in lower case.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        let (name, default, _) = find(name)?;
+        Some(self.0.get(name).map_or(default, String::as_str)).filter(|value| !value.is_empty())
+    }
+
+    /// Whether a flag is true.
+    pub fn flag(&self, name: &str) -> bool {
+        self.get(name) == Some("true")
+    }
+
+    /// The value of a numeric setting.
+    pub fn number(&self, name: &str) -> Option<i64> {
+        self.get(name)?.parse().ok()
+    }
+
+    /// All settings that have an effect, with their values.
+    pub fn list(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
+        DEFINITIONS.iter().map(|(name, ..)| (*name, self.get(name)))
+    }
+
+    /// The values that have been set.
+    pub fn overrides(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+
+    /// These settings with the defaults written out, so that other defaults of a later release do not change a stored query.
+    pub(crate) fn fixed(&self) -> Self {
+        Self(self.list().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect())
+    }
+
+    pub(crate) fn for_expressions(&self) -> &klamm_sql_expr::Settings {
+        &self.0
+    }
+
+    /// Rejects a feature whose flag is false.
+    pub(crate) fn require(&self, flag: &str, feature: &str) -> Result<(), SqlError> {
+        if self.flag(flag) {
+            return Ok(());
+        }
+        Err(SqlError::new(format!("{feature} is disabled")).with_hint(format!("Set {flag} to true.")))
+    }
+}
+
+impl Kind {
+    /// The canonical form of a value, or a description of the valid ones.
+    fn normalize(self, value: &str) -> Result<String, String> {
+        let word = value.trim().to_ascii_lowercase();
+        match self {
+            Flag => Choice(&["true", "false"]).normalize(value),
+            Choice(choices) if choices.contains(&word.as_str()) => Ok(word),
+            Choice(choices) => Err(choices.join(" or ")),
+            Number { min } if word.parse().is_ok_and(|number: i64| number >= min) => Ok(word),
+            Number { min: i64::MIN } => Err("a whole number".to_owned()),
+            Number { min } => Err(format!("a whole number of at least {min}")),
+            Format => match word.to_ascii_uppercase().parse::<FormatKind>() {
+                Ok(kind) => Ok(kind.name().to_owned()),
+                Err(_) => Err("the name of a format, such as JSON".to_owned()),
+            },
+            Text => Ok(value.to_owned()),
+        }
+    }
+}
+
+fn all() -> impl Iterator<Item = (&'static str, &'static str, Kind)> {
+    DEFINITIONS.iter().copied().chain(WITHOUT_EFFECT.iter().map(|(name, kind)| (*name, "", *kind)))
+}
+
+fn find(name: &str) -> Option<(&'static str, &'static str, Kind)> {
+    let short = name.strip_prefix(STREAMS_PREFIX).unwrap_or(name);
+    let short = short.strip_prefix("consumer.").unwrap_or(short);
+    all().find(|(known, ..)| *known == name || known.strip_prefix(STREAMS_PREFIX) == Some(short))
+}
+
+fn unknown(name: &str) -> SqlError {
+    let names = all().flat_map(|(known, ..)| [known, known.trim_start_matches(STREAMS_PREFIX)]);
+    SqlError::new(format!("Unknown setting '{name}'")).suggest(name, names)
+}
