@@ -108,6 +108,9 @@ pub(crate) fn start(place: Place) -> Starting {
         let values = configuration.values();
         values.insert("listeners".into(), listener);
         values.remove(PRODUCT.bootstrap_key);
+        if let Some((_, url)) = place.services.iter().find(|(name, _)| *name == "registry") {
+            values.entry(klamm_connect_transforms::DEFAULT_REGISTRY.into()).or_insert_with(|| url.clone());
+        }
         properties::add_defaults(values);
         let config = distributed_config(&mut configuration)?;
         let Parts { settings, .. } = properties::split(configuration)?;

@@ -23,7 +23,7 @@
 {{- $_ := set $config (print $prefix "ssl.truststore.location") "/etc/klamm-ca/ca.crt" }}
 {{- end }}
 {{- end }}
-{{- $links := dict "rest" (dict "schema.registry.url" $urls.registry) "sql" (dict "ksql.schema.registry.url" $urls.registry "ksql.connect.url" $urls.connect "ksql.streams.state.dir" "/var/lib/klamm/state") }}
+{{- $links := dict "rest" (dict "schema.registry.url" $urls.registry) "connect" (dict "klamm.schema.registry.url" $urls.registry) "sql" (dict "ksql.schema.registry.url" $urls.registry "ksql.connect.url" $urls.connect "ksql.streams.state.dir" "/var/lib/klamm/state") }}
 {{- range $key, $value := get $links $name | default dict }}
 {{- if $value }}{{ $_ := set $config $key $value }}{{ end }}
 {{- end }}

@@ -8,6 +8,7 @@ use klamm_connect_api::{
     Config, ConfigDef, ConfigError, ConfigKey, ConfigType, ConnectorClass, ConnectorType, Importance,
     Settings, Validator,
 };
+use klamm_connect_transforms::with_default_registry;
 
 use crate::clients::{self, Role};
 use crate::settings::{CONVERTERS, RunnerSettings};
@@ -96,7 +97,7 @@ fn check_common(settings: &RunnerSettings, class: &dyn ConnectorClass, config: &
     if has_too_many_aliases(config) {
         return errors;
     }
-    errors.extend(klamm_connect_transforms::check(config));
+    errors.extend(klamm_connect_transforms::check(&with_default_registry(&settings.properties, config)));
     errors.extend(check_overrides(settings, kind, config));
     match kind {
         ConnectorType::Sink => errors.extend(check_topics(config)),

@@ -5,6 +5,7 @@ use std::fmt;
 use klamm_client::admin::NewTopic;
 use klamm_connect_api::client::with_prefix;
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
+use klamm_connect_transforms::{DEFAULT_REGISTRY, with_default_registry};
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_wire::Str;
 
@@ -91,6 +92,11 @@ impl RunnerSettings {
                 "The interval between commits of a task's offsets.",
             ))
             .key(time("offset.flush.timeout.ms", "5000", "How long a commit waits for a sink to flush."))
+            .key(ConfigKey::new(
+                DEFAULT_REGISTRY,
+                ConfigType::String,
+                "The registry of converters that name none.",
+            ))
             .key(time("task.shutdown.graceful.timeout.ms", "5000", "How long a task may take to stop."))
             .key(
                 key("topic.creation.enable", Boolean, "Whether source tasks may create topics.")
@@ -153,6 +159,7 @@ impl RunnerSettings {
             let checked = clients::check(role, &role.of_worker(properties), is_transactional);
             checked.err().map(|error| clients::under(&format!("{}.", role.name()), error))
         });
+        let converters = with_default_registry(properties, &converters);
         let first = klamm_connect_transforms::check(&converters).into_iter().chain(clients).next();
         first.map_or(Ok(settings), Err)
     }

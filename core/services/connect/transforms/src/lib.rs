@@ -26,7 +26,7 @@ mod validation;
 
 pub use cache::SchemaCache;
 pub use chain::Chain;
-pub use converter::{Converters, Encoded, PlainJson};
+pub use converter::{Converters, DEFAULT_REGISTRY, Encoded, PlainJson, with_default_registry};
 pub use failure::{Failure, Stage};
 pub use plugin::{Plugin, PluginType};
 pub use transform::debezium::NameAdjustment;

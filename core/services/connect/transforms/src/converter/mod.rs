@@ -8,6 +8,7 @@ mod registry;
 mod registry_options;
 mod string;
 
+use std::borrow::Cow;
 use std::task::Poll;
 
 use bytes::Bytes;
@@ -47,6 +48,19 @@ pub struct Converters {
     header: Instance,
 }
 
+/// The worker's key for the registry of converters that name none.
+pub const DEFAULT_REGISTRY: &str = "klamm.schema.registry.url";
+
+/// A configuration whose key and value converters use the worker's [`DEFAULT_REGISTRY`], unless they name another.
+pub fn with_default_registry<'a>(worker: &Config, config: &'a Config) -> Cow<'a, Config> {
+    let Some(url) = worker.get(DEFAULT_REGISTRY) else { return Cow::Borrowed(config) };
+    let mut config = config.clone();
+    for role in &ROLES[..2] {
+        config.entry(format!("{}.schema.registry.url", role.key)).or_insert_with(|| url.clone());
+    }
+    Cow::Owned(config)
+}
+
 impl Converters {
     /// Creates each converter from the keys of the connector if that names its class, and otherwise from those of the worker.
     ///
@@ -56,7 +70,8 @@ impl Converters {
         let defaults = Config::from([("header.converter".into(), "SimpleHeaderConverter".into())]);
         let [key, value, header] = ROLES.each_ref().map(|role| {
             let config = [connector, worker].into_iter().find(|config| config.contains_key(role.key));
-            role.create(config.unwrap_or(&defaults)).map_err(|mut errors| errors.swap_remove(0))
+            role.create(&with_default_registry(worker, config.unwrap_or(&defaults)))
+                .map_err(|mut errors| errors.swap_remove(0))
         });
         Ok(Self { key: key?, value: value?, header: header? })
     }
