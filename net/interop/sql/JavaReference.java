@@ -138,9 +138,9 @@ public class JavaReference {
     }
 
     static void regularExpressions() throws Exception {
-        for (String pattern : List.of("", "a", "a*", "b*?", "(a)|(b)", "\\s+", "^", "$", "(?m)^.", "(?<=a)b", "(?i)B(.)?", "\\w+$", "(.)\\1", "[", "ä|")) {
-            for (int round = 0; round < 8; round++) {
-                String text = text("aab ä\n", 7);
+        for (String pattern : List.of("", "a", "a*", "b*?", "(a)|(b)", "\\s+", "^", "$", "(?m)^", "(?m)$", "(?<=a)b", "(?i)B(.)?", "\\w+$", "(.)\\1", "[", "ä|")) {
+            for (int round = 0; round < 16; round++) {
+                String text = text("aab ä\n", 7).replace(" \n", "\r\n");
                 String replacement = pick("-", "<$0>", "$1", "\\$");
                 emit(() -> text.replaceAll(pattern, replacement), "REGEXP_REPLACE(%s, %s, %s)", text, pattern, replacement);
                 emit(() -> Pattern.compile(pattern).matcher(text).results().map(it -> it.group()).toList(), "REGEXP_EXTRACT_ALL(%s, %s)", pattern, text);

@@ -1,5 +1,9 @@
 //! The limits of functions whose result can be much larger than their arguments.
 
+use klamm_schema::Value;
+
+use crate::values::Typed;
+
 /// The longest string or byte string.
 pub(crate) const RESULT_BYTES: usize = 16 << 20;
 /// The longest array.
@@ -17,4 +21,22 @@ pub(crate) fn check_elements(count: usize) -> Result<(), String> {
         return Err(format!("the result would have more than the limit of {RESULT_ELEMENTS} elements"));
     }
     Ok(())
+}
+
+/// The size of a result that is built from many values, including what is nested in them.
+#[derive(Default)]
+pub(crate) struct Size {
+    elements: usize,
+    bytes: usize,
+}
+
+impl Size {
+    /// Fails as soon as a limit is exceeded.
+    pub(crate) fn add(&mut self, value: &Value) -> Result<(), String> {
+        self.elements += value.items().len() + value.entries().len();
+        self.bytes += value.bytes().len();
+        check_elements(self.elements).and(check_bytes(self.bytes))?;
+        value.items().iter().try_for_each(|item| self.add(item))?;
+        value.entries().iter().try_for_each(|(key, value)| self.add(key).and_then(|()| self.add(value)))
+    }
 }

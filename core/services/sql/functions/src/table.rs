@@ -5,7 +5,7 @@ use std::sync::Arc;
 use klamm_schema::Value;
 use klamm_sql_expr::{Args, Context, EvalError, Function, Overload};
 
-use crate::limits;
+use crate::limits::{self, Size};
 use crate::values::Typed;
 
 const CATEGORY: &str = "TABLE";
@@ -33,12 +33,14 @@ fn cube_explode(args: Args<'_>, _: &mut dyn Context) -> Result<Vec<Value>, EvalE
     let present: Vec<usize> = (0..items.len()).rev().filter(|index| !items[*index].is_null()).collect();
     let rows = 2_usize.saturating_pow(present.len().try_into().unwrap_or(u32::MAX));
     limits::check_elements(rows.saturating_mul(items.len())).map_err(EvalError::new)?;
+    let mut size = Size::default();
     let row = |mask: usize| {
         let mut row = vec![Value::Null; items.len()];
         for (_, &index) in present.iter().enumerate().filter(|(bit, _)| mask >> bit & 1 == 1) {
             row[index] = items[index].clone();
         }
-        Value::Array(row)
+        let row = Value::Array(row);
+        size.add(&row).map(|()| row).map_err(EvalError::new)
     };
-    Ok((0..rows).map(row).collect())
+    (0..rows).map(row).collect()
 }

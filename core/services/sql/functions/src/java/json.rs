@@ -76,6 +76,9 @@ impl<'a> Json<'a> {
         match (self.string(), number::parse_decimal(self.0)) {
             (Some(text), _) => write_string(out, &text),
             (_, Some(decimal)) => out.push_str(&number::decimal_text(&decimal)),
+            _ if self.0.ends_with(|last: char| last.is_ascii_digit()) => {
+                return Err("a JSON number is too large".into());
+            }
             _ => out.push_str(self.0),
         }
         Ok(())

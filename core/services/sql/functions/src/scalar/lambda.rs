@@ -3,6 +3,7 @@
 use klamm_schema::Value;
 use klamm_sql_expr::{Args, Context, EvalError, Function, Overload, hash_map_order};
 
+use crate::limits::Size;
 use crate::values::{self, Typed};
 
 const CATEGORY: &str = "LAMBDA";
@@ -57,14 +58,33 @@ fn filter_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> 
     Ok(Value::Map(kept))
 }
 
+/// Applies a lambda whose result becomes part of a larger one.
+fn apply(
+    args: Args<'_>,
+    index: usize,
+    params: &[&Value],
+    size: &mut Size,
+    cx: &mut dyn Context,
+) -> Result<Value, EvalError> {
+    let value = args.apply(index, params, cx)?;
+    size.add(&value).map(|()| value).map_err(EvalError::new)
+}
+
 fn transform_array(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
-    args[0].items().iter().map(|item| args.apply(1, &[item], cx)).collect::<Result<_, _>>().map(Value::Array)
+    let mut size = Size::default();
+    args[0]
+        .items()
+        .iter()
+        .map(|item| apply(args, 1, &[item], &mut size, cx))
+        .collect::<Result<_, _>>()
+        .map(Value::Array)
 }
 
 fn transform_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
-    let mut entries = Vec::new();
+    let (mut entries, mut size) = (Vec::new(), Size::default());
     for (key, value) in args[0].entries() {
-        entries.push((args.apply(1, &[key, value], cx)?, args.apply(2, &[key, value], cx)?));
+        let mut computed = |index| apply(args, index, &[key, value], &mut size, cx);
+        entries.push((computed(1)?, computed(2)?));
     }
     let result = values::map(entries);
     if result.entries().len() < args[0].entries().len() {
@@ -78,11 +98,12 @@ fn transform_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalErro
 
 fn reduce(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
     let initial = args[1].clone();
+    let mut combine = |params: &[&Value]| apply(args, 2, params, &mut Size::default(), cx);
     match &args[0] {
         _ if initial.is_null() => Ok(initial),
         Value::Map(entries) => hash_map_order(entries)
             .into_iter()
-            .try_fold(initial, |state, (key, value)| args.apply(2, &[&state, key, value], cx)),
-        array => array.items().iter().try_fold(initial, |state, item| args.apply(2, &[&state, item], cx)),
+            .try_fold(initial, |state, (key, value)| combine(&[&state, key, value])),
+        array => array.items().iter().try_fold(initial, |state, item| combine(&[&state, item])),
     }
 }

@@ -79,6 +79,12 @@ fn random_values_differ_and_have_their_form() {
 }
 
 #[test]
+fn lambdas_cannot_multiply_results_beyond_the_limits() {
+    assert_eq!(text("TRANSFORM(GENERATE_SERIES(1, 100000), x => GENERATE_SERIES(1, 100000))"), None);
+    assert_eq!(text("REDUCE(GENERATE_SERIES(1, 60), 'x', (s, x) => s + s)"), None);
+}
+
+#[test]
 fn deep_json_is_an_error() {
     let nested = |depth| format!("JSON_ITEMS('{}{}')", "[".repeat(depth), "]".repeat(depth));
     assert!(text(&nested(100)).is_some());
