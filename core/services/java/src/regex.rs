@@ -213,6 +213,8 @@ mod tests {
             ("(?i:[a-c])d", "BD", false),
             (".", "\r", false),
             ("(?s).", "\r", true),
+            (r"(?m)^a$\r\n^b$", "a\r\nb", true),
+            (r"(?m)a\r$\n", "a\r\n", false),
             (r".*[\-\.]internal", "mm2.internal", true),
             ("[a-z&&[^b]]+", "abc", false),
             ("[]a-]+", "]-a", true),

@@ -8,6 +8,9 @@ use std::fmt::Write;
 use crate::regex::RegexError;
 
 const LINE_END: &str = r"(?=(?:\r\n|[\n\r\x{85}\x{2028}\x{2029}])?\z)";
+/// `^` and `$` with the flag `m`. Neither matches inside of `\r\n`.
+const ANY_LINE_START: &str = r"(?:(?:\A|(?<=[\n\x{85}\x{2028}\x{2029}])|(?<=\r)(?!\n))(?!\z))";
+const ANY_LINE_END: &str = r"(?:(?<!\r)(?=\n)|(?=[\r\x{85}\x{2028}\x{2029}])|\z)";
 const CLASS_DEPTH: usize = 20;
 
 /// The classes that Java defines for ASCII only.
@@ -50,6 +53,7 @@ pub(crate) fn group_number(text: &str, groups: usize) -> Option<(usize, usize)> 
 struct Flags {
     ignores_case: bool,
     dot_matches_all: bool,
+    is_multiline: bool,
 }
 
 #[derive(Default)]
@@ -81,6 +85,8 @@ impl<'a> Translator<'a> {
                 self.flags = self.outer.pop().ok_or_else(|| invalid("a ) has no matching ("))?;
                 self.out.push(')');
             }
+            '^' if self.flags.is_multiline => self.out.push_str(ANY_LINE_START),
+            '$' if self.flags.is_multiline => self.out.push_str(ANY_LINE_END),
             '|' | '^' => self.out.push(first),
             '$' => self.out.push_str(LINE_END),
             '.' if self.flags.dot_matches_all => self.out.push_str("(?s:.)"),
@@ -143,6 +149,7 @@ impl<'a> Translator<'a> {
         loop {
             match self.next().ok_or_else(|| invalid("a group is not closed"))? {
                 'i' => self.flags.ignores_case = is_on,
+                'm' => self.flags.is_multiline = is_on,
                 's' => self.flags.dot_matches_all = is_on,
                 '-' if is_on => is_on = false,
                 ':' => {
