@@ -85,7 +85,7 @@ impl Application {
 }
 
 /// Sometimes makes the process a zombie in the middle of a transaction.
-fn with_pause(stage: &mut Stage, process: Process) -> Process {
+pub fn with_pause(stage: &mut Stage, process: Process) -> Process {
     let triggers: [fn(&Request) -> bool; 3] = [
         |request| matches!(request, Request::Produce(_)),
         |request| matches!(request, Request::TxnOffsetCommit(_)),
@@ -102,7 +102,7 @@ fn with_pause(stage: &mut Stage, process: Process) -> Process {
 }
 
 /// Settings with intervals so short that a run of some seconds has many commits, checkpoints and purges.
-pub(crate) fn draw_config(stage: &mut Stage, guarantee: Guarantee) -> ThreadConfig {
+pub fn draw_config(stage: &mut Stage, guarantee: Guarantee) -> ThreadConfig {
     let (mut config, draw) = (ThreadConfig::new(APPLICATION_ID), stage.draw());
     (config.guarantee, config.mock_registry) = (guarantee, true);
     config.commit_interval_ms = Some(*draw.random.pick(&[30, 100, 300, 1_000]));
@@ -121,7 +121,7 @@ pub(crate) fn draw_config(stage: &mut Stage, guarantee: Guarantee) -> ThreadConf
 }
 
 /// Short sessions, so that pauses make zombies; often standbys; and no retention or compaction, whatever the timestamps are.
-pub(crate) fn configure_broker(random: &mut Stream, config: &mut Config) {
+pub fn configure_broker(random: &mut Stream, config: &mut Config) {
     let session_ms = random.between(600, 2_500) as i32;
     config.group_streams_session_timeout_ms = session_ms;
     config.group_streams_heartbeat_interval_ms = session_ms / 4;

@@ -42,6 +42,11 @@ mod workload;
 pub use klamm_sim_host::Failure;
 pub use klamm_streams_runtime::{Guarantee, ThreadConfig};
 
+// For the workload `sql`, whose servers run stream threads.
+#[doc(hidden)]
+pub use application::{configure_broker, draw_config, with_pause};
 pub use check::Expect;
+#[doc(hidden)]
+pub use check::committed_offsets;
 pub use simulation::StreamsSimulation;
 pub use workload::Streams;

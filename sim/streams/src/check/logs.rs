@@ -128,7 +128,7 @@ pub(crate) fn partition_count(stage: &Stage, topic: &Str) -> i32 {
 }
 
 /// The offsets of a group, as the coordinator's log has them.
-pub(crate) fn committed_offsets(stage: &Stage, group: &str) -> BTreeMap<TopicPartition, i64> {
+pub fn committed_offsets(stage: &Stage, group: &str) -> BTreeMap<TopicPartition, i64> {
     let records = committed_records(stage, DEFAULT_CLUSTER, "__consumer_offsets").unwrap_or_default();
     let offset =
         |record: &LoggedRecord| match GroupRecord::decode(record.key.as_ref()?, record.value.as_ref()) {

@@ -23,12 +23,13 @@ use klamm_wire::messages::Request;
 
 pub use expect::Expect;
 pub(crate) use expect::{Comparison, no_item_is_lost};
+pub use logs::committed_offsets;
 pub(crate) use stores::StateCopy;
 
 use crate::application::Application;
 use crate::instance::Board;
 use executor::{Executor, Written, tasks_of};
-use logs::{Entry, Logs, committed_offsets, partition_count};
+use logs::{Entry, Logs, partition_count};
 use members::{Members, Thread};
 
 const REPLAY: CheckCode = CheckCode::new(
