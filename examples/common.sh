@@ -78,7 +78,8 @@ serve() {
     shift
     rm -f "$work/ready"
     # A short session timeout lets a restarted worker replace its former self soon.
-    CONNECT_KLAMM_ALLOWED_DIRECTORIES=$work CONNECT_OFFSET_FLUSH_INTERVAL_MS=500 CONNECT_SESSION_TIMEOUT_MS=6000 \
+    CONNECT_KLAMM_ALLOWED_DIRECTORIES=$work CONNECT_OFFSET_FLUSH_INTERVAL_MS=500 \
+        CONNECT_SESSION_TIMEOUT_MS=6000 CONNECT_CONSUMER_SESSION_TIMEOUT_MS=6000 \
         "$KLAMM" -o json serve --listen "$listen" --data "$work/data" "${@/#/--with=}" >"$work/ready" 2>>"$work/klamm.log" &
     klamm_pid=$!
     until [ -s "$work/ready" ]; do
