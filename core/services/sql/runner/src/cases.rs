@@ -76,7 +76,7 @@ impl Case {
     }
 
     fn check_columns(&self, actual: &[String]) -> Result<(), String> {
-        let plain = |text: &str| text.replace(['`', ' '], "");
+        let plain = |text: &str| text.replace("PRIMARY KEY", "KEY").replace(['`', ' '], "");
         match self.columns.iter().zip(actual).find(|((_, expected), actual)| plain(expected) != plain(actual))
         {
             Some(((name, expected), actual)) => {

@@ -34,8 +34,15 @@ pub(crate) struct PreparedTopic {
     pub(crate) name: String,
     pub(crate) partitions: i32,
     pub(crate) replicas: i16,
-    /// Its registered schemas, each with its id if the file gives one.
-    pub(crate) schemas: Vec<(Side, Definition, Option<i32>)>,
+    pub(crate) schemas: Vec<PreparedSchema>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct PreparedSchema {
+    pub(crate) subject: String,
+    pub(crate) id: Option<i32>,
+    /// An invalid schema is an error only for a statement that uses it, because files are often shared between formats.
+    pub(crate) definition: Result<Definition, String>,
 }
 
 /// Reads the elements of the list `name` of a file. A missing list is empty.
@@ -103,18 +110,18 @@ impl fmt::Display for Window {
 
 impl PreparedTopic {
     pub(crate) fn read(json: &Json) -> Result<Self, String> {
-        let mut schemas = Vec::new();
+        let (name, mut schemas) = (text(json, "name")?, Vec::new());
         for side in [Side::Key, Side::Value] {
-            let definition = schema(json, side).map_err(|reason| format!("{side}Schema: {reason}"))?;
+            let (subject, definition) = (side.subject(&name), schema(json, side).transpose());
             let id = number(json, &format!("{side}SchemaId"))?;
-            schemas.extend(definition.map(|definition| (side, definition, id)));
+            schemas.extend(definition.map(|definition| PreparedSchema { subject, id, definition }));
         }
         let partitions = number(json, "partitions")?.or(number(json, "numPartitions")?).unwrap_or(1);
         let replicas = number(json, "replicas")?.unwrap_or(1);
         if partitions < 1 || replicas < 1 {
             return Err("\"partitions\" and \"replicas\" must be at least 1".into());
         }
-        Ok(Self { name: text(json, "name")?, partitions, replicas, schemas })
+        Ok(Self { name, partitions, replicas, schemas })
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use klamm_schema::Value;
-use klamm_sql::{Catalog, Command, Facts, InsertRow, Plan, Planner, Settings, Source, TopicFacts};
+use klamm_sql::{Catalog, Command, Facts, InsertRow, Needs, Plan, Planner, Settings, Source, TopicFacts};
 use klamm_sql_formats::{Layout, MemoryRegistry};
 use klamm_sql_syntax::{
     AssertSchema, AssertTopic, Properties, SqlError, Statement, StatementText, Variables, split,
@@ -12,7 +12,7 @@ use klamm_sql_syntax::{
 use klamm_streams_core::{BytesRecord, SerdeContext};
 
 use crate::Failure;
-use crate::files::PreparedTopic;
+use crate::files::{PreparedSchema, PreparedTopic};
 
 /// The partitions of a topic that a statement declares, if neither it nor the input file says otherwise.
 const SOURCE_PARTITIONS: i32 = 4;
@@ -28,6 +28,7 @@ pub(crate) struct Session {
     /// For each topic, the stream or table whose formats it has.
     pub(crate) formats: BTreeMap<String, Arc<Source>>,
     topics: BTreeMap<String, TopicFacts>,
+    schemas: Vec<PreparedSchema>,
     settings: Settings,
     fixed_settings: Vec<(String, String)>,
     variables: Variables,
@@ -36,23 +37,18 @@ pub(crate) struct Session {
 impl Session {
     pub(crate) fn new(topics: &[PreparedTopic], fixed_settings: &[(String, String)]) -> Self {
         let mut session = Self { fixed_settings: fixed_settings.to_vec(), ..Self::default() };
-        let mut schemas = Vec::new();
         for topic in topics {
             session.topics.insert(topic.name.clone(), TopicFacts::new(topic.partitions, topic.replicas));
-            schemas.extend(
-                topic
-                    .schemas
-                    .iter()
-                    .map(|(side, schema, id)| (side.subject(&topic.name), schema.clone(), *id)),
-            );
+            session.schemas.extend(topic.schemas.iter().cloned());
         }
         // Given ids go first, so that no other schema takes them.
-        schemas.sort_by_key(|(.., id)| id.is_none());
-        for (subject, schema, id) in schemas {
-            match id {
-                Some(id) => session.registry.register_as(&subject, id, schema),
-                None => session.registry.register(&subject, schema),
-            };
+        session.schemas.sort_by_key(|schema| schema.id.is_none());
+        for PreparedSchema { subject, id, definition } in &session.schemas {
+            match (definition.clone(), id) {
+                (Ok(definition), Some(id)) => drop(session.registry.register_as(subject, *id, definition)),
+                (Ok(definition), None) => drop(session.registry.register(subject, definition)),
+                (Err(_), _) => {}
+            }
         }
         session
     }
@@ -104,6 +100,7 @@ impl Session {
     fn plan(&mut self, statement: &Statement, text: &str) -> Result<(), SqlError> {
         let planner = Planner::new(&self.catalog, &self.settings);
         let (needs, mut facts) = (planner.needs(statement), Facts::default());
+        self.check_schemas(&needs)?;
         for topic in needs.topics {
             if let Statement::CreateSource(create) = statement {
                 self.topics.entry(topic.clone()).or_insert_with(|| declared_topic(&create.properties));
@@ -123,6 +120,19 @@ impl Session {
             Plan::Insert(row) => self.insert(&row),
             _ => Ok(()),
         }
+    }
+
+    fn check_schemas(&self, needs: &Needs) -> Result<(), SqlError> {
+        for PreparedSchema { subject, id, definition } in &self.schemas {
+            if let Err(reason) = definition
+                && (needs.subjects.contains(subject) || id.is_some_and(|id| needs.schema_ids.contains(&id)))
+            {
+                return Err(SqlError::new(format!(
+                    "Cannot use the schema of {subject} in the input file: {reason}"
+                )));
+            }
+        }
+        Ok(())
     }
 
     fn apply(&mut self, prepared: klamm_sql::Prepared) -> Result<(), SqlError> {

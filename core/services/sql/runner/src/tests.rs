@@ -95,9 +95,6 @@ fn an_invalid_file_is_named_with_the_reason() {
     assert!(input("{\n\"inputs\": [}").ends_with("line 2 column 12"));
     assert_eq!(input(none), "invalid input: expected an object with the list \"inputs\"");
     assert!(input(r#"{"inputs": [{"topic": "s"}]}"#).contains("inputs[0]: \"value\" is missing"));
-    assert!(
-        input(r#"{"topics": [{"name": "t", "valueSchema": "integer"}]}"#).contains("invalid AVRO schema")
-    );
     assert!(input(&format!("{{\"inputs\": {}{}}}", "[".repeat(1000), "]".repeat(1000))).contains("nested"));
     assert!(matches!(run(COPY, INPUT, INPUT), Err(Failure::Output(_))));
     let error = run(&COPY.replace("JSON", "AVRO"), &INPUT.replace("0.1", "\"x\""), none).unwrap_err();
@@ -119,4 +116,12 @@ fn a_case_fails_unless_its_expectation_holds() {
         assert!(cases::parse(&format!("== a\n{lines}")).unwrap()[0].run().is_err(), "{lines}");
     }
     assert_eq!(cases::parse("== a\nSHOW STREAMS;").unwrap_err(), "line 1: the case expects nothing");
+}
+
+#[test]
+fn an_invalid_schema_rejects_only_the_statements_that_use_it() {
+    let (input, none) = (r#"{"topics": [{"name": "s", "valueSchema": "integer"}]}"#, r#"{"outputs": []}"#);
+    assert_eq!(run(COPY, input, none), Ok(0));
+    let error = run(&COPY.replace("JSON", "AVRO"), input, none).unwrap_err();
+    assert!(error.to_string().contains("s-value in the input file: invalid AVRO schema"), "{error}");
 }
