@@ -1,4 +1,4 @@
-//! What a visitor has typed.
+//! The fields of forms and URLs.
 
 use std::str::FromStr;
 
@@ -6,26 +6,26 @@ use klamm_cli_base::exit::{Exit, Failure};
 
 /// The fields of a form or an address, in their order.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Fields(pub(super) Vec<(String, String)>);
+pub(crate) struct Fields(pub(crate) Vec<(String, String)>);
 
 impl Fields {
     /// A field without the spaces around it; empty if it is missing.
-    pub(super) fn text(&self, name: &str) -> &str {
+    pub(crate) fn text(&self, name: &str) -> &str {
         self.raw(name).trim()
     }
 
     /// A field as it was typed.
-    pub(super) fn raw(&self, name: &str) -> &str {
+    pub(crate) fn raw(&self, name: &str) -> &str {
         self.0.iter().find(|(field, _)| field == name).map_or("", |(_, value)| value)
     }
 
     /// Whether a box is ticked.
-    pub(super) fn is_set(&self, name: &str) -> bool {
+    pub(crate) fn is_set(&self, name: &str) -> bool {
         !self.text(name).is_empty()
     }
 
     /// A field that has to be there.
-    pub(super) fn needed(&self, name: &str) -> Result<&str, Failure> {
+    pub(crate) fn needed(&self, name: &str) -> Result<&str, Failure> {
         match self.text(name) {
             "" => Err(Failure::new(Exit::Usage, format!("`{name}` is missing"), "the field is empty")),
             text => Ok(text),
@@ -33,7 +33,7 @@ impl Fields {
     }
 
     /// A number; `None` for an empty field.
-    pub(super) fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Failure> {
+    pub(crate) fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Failure> {
         let text = self.text(name).replace([' ', '\u{a0}', '\u{202f}'], "");
         if text.is_empty() {
             return Ok(None);
@@ -47,10 +47,20 @@ impl Fields {
             )
         })
     }
+
+    /// The query string of this page with some fields replaced. An empty value removes a field.
+    pub(crate) fn with(&self, changes: &[(&str, &str)]) -> String {
+        let kept = self.0.iter().map(|(name, value)| (&**name, &**value));
+        let kept = kept.filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name));
+        let pairs = kept.chain(changes.iter().copied()).filter(|(_, value)| !value.is_empty());
+        let pairs: Vec<_> =
+            pairs.map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+        format!("?{}", pairs.join("&"))
+    }
 }
 
-/// Text as it stands in an address.
-pub(super) fn encoded(text: &str) -> String {
+/// Text as part of a URL.
+pub(crate) fn encoded(text: &str) -> String {
     let mut encoded = String::with_capacity(text.len());
     for byte in text.bytes() {
         match byte {

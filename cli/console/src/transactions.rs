@@ -2,11 +2,12 @@
 
 use klamm_client::admin::{HangingTransaction, ProducerState, TransactionFilter};
 use klamm_core::types::TopicPartition;
-use klamm_reports::html::{Cell, Page};
 use klamm_wire::Str;
+use maud::{Markup, html};
 
-use super::reading::led;
-use super::{Done, Visit, shown};
+use crate::records::led;
+use crate::ui::{self, Page, Table, Tone};
+use crate::{Done, Visit};
 use klamm_cli_base::connection::split;
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_cli_base::hanging;
@@ -15,79 +16,75 @@ use klamm_cli_base::when::now_ms;
 /// A transaction that should have ended: as Kafka's tool has it.
 const LATE_MS: i64 = 15 * 60_000;
 
-pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    let mut page = Page::plain("Transactions", "");
-    let mut ids: Vec<Str> = Vec::new();
-    for listed in visit.admin.list_transactions(TransactionFilter::default())?.into_values().flatten() {
-        if matches!(&*listed.state, "Ongoing" | "PrepareCommit" | "PrepareAbort" | "PrepareEpochFence") {
-            ids.push(listed.transactional_id);
-        }
-    }
-    page.section("Open transactions");
-    if ids.is_empty() {
-        page.paragraph("No transaction is open.");
-    } else {
-        let (open, _) = split("", visit.admin.describe_transactions(ids)?, Str::to_string);
-        let rows = open.iter().map(|(id, it)| {
-            let partitions: Vec<String> =
-                it.partitions.iter().map(|name| shown::name(&name.to_string())).collect();
-            vec![
-                Cell::Html(shown::name(id)),
-                Cell::Text(it.state.to_string()),
-                shown::time(it.start_ms.unwrap_or(-1)),
-                Cell::Text(format!("{} s", it.timeout_ms / 1000)),
-                Cell::Html(partitions.join(", ")),
-            ]
-        });
-        page.table(&["transactional id", "state", "started (UTC)", "timeout", "partitions"], rows);
-    }
-    page.section("Hanging transactions");
-    if visit.fields.is_set("hanging") {
-        hanging_ones(visit, &mut page)?;
-    } else {
-        page.paragraph(
-            "A hanging transaction is open in a partition, but no coordinator will complete it. \
-             It blocks read_committed consumers. The search checks every partition.",
-        );
-        page.raw(
-            "<form><input type=\"hidden\" name=\"hanging\" value=\"1\"><button>Find hanging \
-             transactions</button></form>",
-        );
-    }
-    Ok(page)
+pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
+    let open = open(visit)?;
+    let found = match visit.fields.is_set("hanging") {
+        true => hanging_ones(visit)?,
+        false => ui::empty("Not searched yet", &html! { "The search checks every partition." }),
+    };
+    let hanging = html! {
+        (found)
+        (ui::note("A hanging transaction is open in a partition, but no coordinator will complete it. It blocks read_committed consumers."))
+    };
+    let search = ui::button("/transactions?hanging=1", "Find hanging transactions");
+    let body = html! { (ui::section("Open transactions", &open)) (ui::section_with("Hanging transactions", &search, &hanging)) };
+    Ok(Page::new("Transactions", body))
 }
 
-fn hanging_ones(visit: &mut Visit<'_>, page: &mut Page) -> Result<(), Failure> {
+fn open(visit: &mut Visit<'_>) -> Result<Markup, Failure> {
+    let listed = visit.admin.list_transactions(TransactionFilter::default())?.into_values().flatten();
+    let open = listed.filter(|it| {
+        matches!(&*it.state, "Ongoing" | "PrepareCommit" | "PrepareAbort" | "PrepareEpochFence")
+    });
+    let ids: Vec<Str> = open.map(|listed| listed.transactional_id).collect();
+    let described =
+        if ids.is_empty() { Default::default() } else { visit.admin.describe_transactions(ids)? };
+    let table = Table::new("Open transactions", split("", described, Str::to_string).0)
+        .text("Transactional id", |(id, _)| ui::name(id))
+        .text("State", |(_, it)| ui::badge(Tone::Neutral, &it.state))
+        .text("Started (UTC)", |(_, it)| ui::time(it.start_ms.unwrap_or(-1)))
+        .number("Timeout", |(_, it)| html! { (ui::duration(it.timeout_ms.into())) })
+        .optional()
+        .text("Partitions", |(_, it)| {
+            ui::name(&it.partitions.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        })
+        .optional()
+        .or_empty("No transaction is open", "");
+    Ok(table.paged(visit.fields))
+}
+
+fn hanging_ones(visit: &mut Visit<'_>) -> Result<Markup, Failure> {
     let (topics, _) = split("", visit.admin.describe_topics(None)?, Str::to_string);
     let names = topics.iter().flat_map(|(name, topic)| led(name, topic));
     let (open, failure) = hanging::find(visit.admin, None, names.collect(), LATE_MS)?;
-    if let Some(failure) = failure {
-        page.paragraph(&format!("Some partitions could not be checked: {failure}"));
-    }
-    if open.is_empty() {
-        page.paragraph("No hanging transactions found.");
-        return Ok(());
-    }
-    let rows = open.iter().map(|(name, state)| {
-        let form = visit.form("/transactions/abort", "/transactions?hanging=1").map(|form| {
+    let table = Table::new("Hanging transactions", open)
+        .text("Partition", |(name, _)| ui::name(&name.to_string()))
+        .number("Producer id", |(_, state)| html! { (state.producer_id) })
+        .number("Start offset", |(_, state)| ui::count(state.transaction_start))
+        .optional()
+        .number(
+            "Idle for",
+            |(_, state)| html! { (ui::duration(now_ms().saturating_sub(state.last_timestamp_ms))) },
+        )
+        .number("", |(name, state)| {
+            let Some(form) = visit.form("/transactions/abort", "/transactions?hanging=1") else {
+                return html! {};
+            };
             form.hidden("topic", &name.topic)
                 .hidden("partition", &name.partition.to_string())
                 .hidden("producer", &state.producer_id.to_string())
                 .danger("Abort")
-        });
-        vec![
-            Cell::Html(shown::name(&name.to_string())),
-            Cell::Text(state.producer_id.to_string()),
-            shown::number(state.transaction_start),
-            Cell::Text(format!("{} min", (now_ms() - state.last_timestamp_ms) / 60_000)),
-            Cell::Html(form.unwrap_or_default()),
-        ]
-    });
-    page.table(&["partition", "producer id", "start offset", "idle for", ""], rows);
-    Ok(())
+        })
+        .or_empty("No hanging transactions found", "");
+    Ok(html! {
+        @if let Some(failure) = failure {
+            (ui::notice(Tone::Warning, &ui::name(&format!("Some partitions could not be checked: {failure}"))))
+        }
+        (table.all())
+    })
 }
 
-pub(super) fn abort(visit: &mut Visit<'_>) -> Result<Done, Failure> {
+pub(crate) fn abort(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     let topic = visit.fields.needed("topic")?;
     let partition = visit.fields.number("partition")?.unwrap_or_default();
     let producer: i64 = visit.fields.number("producer")?.unwrap_or(-1);
