@@ -67,7 +67,7 @@ impl Explanation {
 
 fn write_node(out: &mut String, mut depth: usize, node: &Node) {
     let input = match &node.input {
-        Input::Source { source, decoded } => {
+        Input::Source { source, decoded, .. } => {
             let read = source.value_columns().zip(decoded).filter(|(_, is_decoded)| **is_decoded);
             let read: Vec<_> = read.map(|(column, _)| column.name.as_str()).collect();
             format!("SOURCE {}, reading [{}]", describe_source(source), read.join(", "))

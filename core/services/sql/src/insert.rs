@@ -62,8 +62,8 @@ impl Inserter {
         let row = self.json.deserialize(&SerdeContext::value(&self.target.topic, &()), object);
         let mut row = row.map_err(|error| SqlError::new(format!("Invalid row: {error}")))?;
         let timestamp = row.pop().unwrap_or_default();
-        let given = self.target.columns.iter().zip(&row).filter(|(_, value)| !value.is_null());
-        given.into_iter().try_for_each(|(column, _)| check_column(column))?;
+        let mut given = self.target.columns.iter().zip(&row).filter(|(_, value)| !value.is_null());
+        given.try_for_each(|(column, _)| check_column(column))?;
         assemble(&self.target, row, &timestamp)
     }
 }

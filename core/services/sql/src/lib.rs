@@ -19,6 +19,8 @@ mod query;
 mod run;
 mod settings;
 mod statement;
+#[cfg(test)]
+mod tests;
 
 pub use catalog::{
     Applied, ApplyError, COMMAND_VERSION, Catalog, Column, Command, KeyWindow, PersistentQuery, QueryKind,

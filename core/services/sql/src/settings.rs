@@ -58,8 +58,6 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     (IDLE_TIMEOUT, "", Number { min: 1 }),
     ("ksql.functions.collect_list.limit", "", Number { min: i64::MIN }),
     ("ksql.functions.collect_set.limit", "", Number { min: i64::MIN }),
-    ("ksql.cast.strings.preserve.nulls", "true", Flag),
-    ("ksql.nested.error.set.null", "true", Flag),
     ("ksql.query.pull.enable.standby.reads", "false", Flag),
     ("ksql.variable.substitution.enable", "true", Flag),
     ("ksql.streams.auto.offset.reset", "", Choice(&["earliest", "latest"])),
@@ -74,14 +72,18 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     ("ksql.streams.max.task.idle.ms", "0", Number { min: -1 }),
 ];
 
+const ALWAYS_ON: Kind = Choice(&["true"]);
+
 /// Settings of ksqlDB that scripts often have, and that change nothing here.
 const WITHOUT_EFFECT: &[(&str, Kind)] = &[
-    ("ksql.headers.columns.enabled", Flag),
-    ("ksql.lambdas.enabled", Flag),
-    ("ksql.rowpartition.rowoffset.enabled", Flag),
+    ("ksql.cast.strings.preserve.nulls", ALWAYS_ON),
+    ("ksql.nested.error.set.null", ALWAYS_ON),
+    ("ksql.headers.columns.enabled", ALWAYS_ON),
+    ("ksql.lambdas.enabled", ALWAYS_ON),
+    ("ksql.rowpartition.rowoffset.enabled", ALWAYS_ON),
     ("ksql.runtime.feature.shared.enabled", Flag),
     ("ksql.query.pull.interpreter.enabled", Flag),
-    ("ksql.query.pull.limit.clause.enabled", Flag),
+    ("ksql.query.pull.limit.clause.enabled", ALWAYS_ON),
     ("ksql.query.pull.range.scan.enabled", Flag),
     ("ksql.query.pull.max.allowed.offset.lag", Number { min: 0 }),
     ("ksql.query.push.v2.enabled", Flag),

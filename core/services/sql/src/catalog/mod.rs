@@ -14,7 +14,8 @@ pub use self::command::{Applied, ApplyError, COMMAND_VERSION, Command};
 pub use self::persistent::{PersistentQuery, QueryKind};
 pub use self::source::{Column, KeyWindow, Role, Source, TimestampColumn};
 pub(crate) use self::source::{
-    RESERVED_NAMES, ROWOFFSET, ROWPARTITION, ROWTIME, WINDOWEND, WINDOWSTART, headers_type, keyword, noun,
+    RESERVED_NAMES, ROWOFFSET, ROWPARTITION, ROWTIME, WINDOWEND, WINDOWSTART, check_room, headers_type,
+    keyword, noun,
 };
 
 /// The result of applying a sequence of [`Command`]s. It is cheap to clone.

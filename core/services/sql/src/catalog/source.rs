@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use klamm_sql_formats::Layout;
-use klamm_sql_syntax::{SourceKind, SqlType, StructField};
+use klamm_sql_syntax::{SourceKind, SqlError, SqlType, StructField};
 use serde::{Deserialize, Serialize};
 
 pub(crate) const ROWTIME: &str = "ROWTIME";
@@ -15,6 +15,9 @@ pub(crate) const WINDOWEND: &str = "WINDOWEND";
 
 /// The names that no stored column can have.
 pub(crate) const RESERVED_NAMES: [&str; 5] = [ROWTIME, ROWPARTITION, ROWOFFSET, WINDOWSTART, WINDOWEND];
+
+/// The most columns of a stream, a table or a result.
+const COLUMNS_MAX: usize = 5000;
 
 /// A stream or a table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,6 +173,14 @@ impl KeyWindow {
             Self::Session => None,
         }
     }
+}
+
+/// Rejects one more column if there are already as many as the limit allows.
+pub(crate) fn check_room(columns: usize) -> Result<(), SqlError> {
+    if columns >= COLUMNS_MAX {
+        return Err(SqlError::new(format!("There can be at most {COLUMNS_MAX} columns")));
+    }
+    Ok(())
 }
 
 /// `stream` or `table`.

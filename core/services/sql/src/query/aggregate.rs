@@ -9,10 +9,8 @@ use super::names::{is_window_bound, misplaced_bound};
 use super::plan::{Aggregate, Extra, Input, KeyEncoding, Node, Step, Windows};
 use super::rows::{Rows, check_key_type};
 use super::shape::Shape;
-use super::{calls, list};
+use super::{DAY_MS, calls, list};
 use crate::catalog::{KeyWindow, WINDOWEND, WINDOWSTART};
-
-const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// The most hopping windows that one record can belong to.
 const OVERLAP_MAX: i64 = 100_000;
@@ -55,7 +53,8 @@ impl Grouping<'_> {
             functions: functions.clone(),
             windows: self.windows,
         };
-        let (window, encoding) = (self.windows.map(key_window), kept.unwrap_or(KeyEncoding::Internal));
+        let (window, encoding) =
+            (self.windows.map(|windows| key_window(windows.kind)), kept.unwrap_or(KeyEncoding::Internal));
         let mut node = Node::new(Input::Aggregate(Box::new(aggregate)), true, window, encoding);
         node.steps.push(Step::Results(functions));
         let mut rows = Rows { node, shape, key };
@@ -107,7 +106,7 @@ impl Grouping<'_> {
         let calls = list(results.fields().iter().map(|(call, _)| call));
         let mut text = format!("AGGREGATE {calls} OF [{}] BY [{}]", arguments.describe(), key.describe());
         if let Some(Windows { kind, grace_ms, retention_ms, is_final }) = self.windows {
-            let (name, length) = (key_window_of(kind).name(), length_ms(kind));
+            let (name, length) = (key_window(kind).name(), length_ms(kind));
             text += &format!(" IN {name} WINDOWS OF {length} ms");
             if let WindowKind::Hopping { advance, .. } = kind {
                 text += &format!(", ADVANCE BY {} ms", advance.millis());
@@ -179,11 +178,7 @@ fn length_ms(kind: WindowKind) -> i64 {
     }
 }
 
-fn key_window(windows: Windows) -> KeyWindow {
-    key_window_of(windows.kind)
-}
-
-fn key_window_of(kind: WindowKind) -> KeyWindow {
+fn key_window(kind: WindowKind) -> KeyWindow {
     match kind {
         WindowKind::Tumbling { size } => KeyWindow::Tumbling(size.millis()),
         WindowKind::Hopping { size, .. } => KeyWindow::Hopping(size.millis()),

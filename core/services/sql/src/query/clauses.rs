@@ -12,6 +12,8 @@ use crate::settings::{FINAL_ENABLED, Settings};
 
 /// The most sources of one query.
 const SOURCES_MAX: usize = 32;
+/// The most expressions in GROUP BY or PARTITION BY.
+const KEY_PARTS_MAX: usize = 100;
 
 pub(super) fn check(
     query: &Query,
@@ -80,9 +82,7 @@ fn check_continuous(query: &Query, sources: &[Arc<Source>], purpose: Purpose<'_>
         (_, Some(expr)) if is_grouped => {
             return reject(expr.span, "A query cannot have both GROUP BY and PARTITION BY");
         }
-        (_, Some(expr)) if is_table => {
-            return reject(expr.span, "A table cannot be repartitioned with PARTITION BY");
-        }
+
         _ => {}
     }
     if let Some(null) = query.partition_by.iter().find(|expr| is_null(expr) && query.partition_by.len() > 1) {
@@ -117,7 +117,14 @@ fn check_functions(query: &Query) -> Result<(), SqlError> {
     forbid(query.expressions(), FunctionKind::Table, "an aggregation")
 }
 
-pub(super) fn check_distinct(exprs: &[Expr], clause: &str) -> Result<(), SqlError> {
+/// Checks the expressions of GROUP BY or PARTITION BY.
+pub(super) fn check_key(exprs: &[Expr], clause: &str) -> Result<(), SqlError> {
+    if let Some(excess) = exprs.get(KEY_PARTS_MAX) {
+        return Err(SqlError::at(
+            excess.span,
+            format!("{clause} can have at most {KEY_PARTS_MAX} expressions"),
+        ));
+    }
     match exprs.iter().enumerate().find(|(index, expr)| exprs[..*index].contains(expr)) {
         Some((_, expr)) => Err(SqlError::at(expr.span, format!("Duplicate {clause} expression: {expr}"))),
         None => Ok(()),

@@ -1,7 +1,7 @@
 //! Plans the joins of a query.
 
 use klamm_sql_expr::Compiler;
-use klamm_sql_syntax::{Duration, Expr, JoinKind, SqlError, SqlType};
+use klamm_sql_syntax::{Duration, Expr, ExprKind, JoinKind, LogicalOp, SqlError, SqlType};
 
 use super::condition::Condition;
 use super::names::{Names, Relation};
@@ -15,6 +15,7 @@ pub(super) fn read(
     compiler: &Compiler<'_>,
     names: &Names,
     conditions: &[Condition<'_>],
+    filter: Option<&Expr>,
     used: &Used,
 ) -> Result<Rows, SqlError> {
     // A side that already has the right key does not need its expression.
@@ -22,12 +23,33 @@ pub(super) fn read(
         let evaluated = conditions[index..].iter().filter(|condition| !condition.is_left_key);
         used.clone().and(evaluated.map(|condition| &condition.left))
     };
+    let early = early_conditions(conditions, filter);
     let mut rows = Rows::read(&names.relations[0], &used_from(0));
+    rows.prefilter(compiler, &early);
     for (index, condition) in conditions.iter().enumerate() {
-        let step = JoinStep { compiler, condition, relation: &names.relations[index + 1], number: index + 1 };
+        let step = JoinStep {
+            compiler,
+            condition,
+            relation: &names.relations[index + 1],
+            number: index + 1,
+            early: &early,
+        };
         rows = step.plan(rows, &used_from(index + 1))?;
     }
     Ok(rows)
+}
+
+/// The parts of WHERE that may be applied before the joins. In an outer join of streams, even a record that fails decides
+/// which others are unmatched, and when they are emitted.
+fn early_conditions<'a>(conditions: &[Condition<'_>], filter: Option<&'a Expr>) -> Vec<&'a Expr> {
+    let is_plain =
+        |Condition { join, .. }: &Condition<'_>| join.kind == JoinKind::Inner || join.within.is_none();
+    match filter.filter(|_| !conditions.is_empty() && conditions.iter().all(is_plain)) {
+        Some(Expr { kind: ExprKind::Logical { op: LogicalOp::And, operands }, .. }) => {
+            operands.iter().collect()
+        }
+        filter => filter.into_iter().collect(),
+    }
 }
 
 struct JoinStep<'a> {
@@ -36,6 +58,7 @@ struct JoinStep<'a> {
     /// The right side.
     relation: &'a Relation,
     number: usize,
+    early: &'a [&'a Expr],
 }
 
 impl JoinStep<'_> {
@@ -44,6 +67,7 @@ impl JoinStep<'_> {
         let is_right_key = self.relation.has_key(&condition.right);
         let mut right =
             Rows::read(self.relation, &used.clone().and((!is_right_key).then_some(&condition.right)));
+        right.prefilter(self.compiler, self.early);
         let method = self.method(&left.node, is_right_key)?;
         self.check_windows(left.node.window, right.node.window)?;
         let right_type = self.prepare(&mut right, &condition.right, is_right_key, used)?;

@@ -33,6 +33,12 @@ use self::shape::{Shape, Used};
 use crate::catalog::Source;
 use crate::settings::Settings;
 
+/// Default grace periods extend a window to this length.
+pub(crate) const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+
+/// The most distinct calls of aggregate functions, and of table functions, in one query.
+const CALLS_MAX: usize = 500;
+
 /// What the result of a query is used for.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose<'a> {
@@ -67,8 +73,8 @@ pub(crate) fn plan(
         names,
         conditions,
     };
-    clauses::check_distinct(&analysis.group_by, "GROUP BY")?;
-    clauses::check_distinct(&analysis.partition_by, "PARTITION BY")?;
+    clauses::check_key(&analysis.group_by, "GROUP BY")?;
+    clauses::check_key(&analysis.partition_by, "PARTITION BY")?;
     with_compiler(settings, |compiler| analysis.plan(compiler))
 }
 
@@ -106,6 +112,12 @@ impl Analysis<'_> {
         let mut rows = self.read(compiler, &used, input_key)?;
         self.filter.iter().try_for_each(|filter| rows.filter(compiler, filter))?;
         if !self.partition_by.is_empty() && !keeps_key {
+            if rows.node.is_table {
+                return Err(SqlError::at(
+                    self.partition_by[0].span,
+                    "A table cannot be repartitioned with PARTITION BY",
+                ));
+            }
             rows.rekey(compiler, self.partition_key())?;
         }
         if is_aggregated {
@@ -183,7 +195,7 @@ impl Analysis<'_> {
     }
 
     fn read(&self, compiler: &Compiler<'_>, used: &Used, key: Vec<Expr>) -> Result<Rows, SqlError> {
-        let mut rows = join::read(compiler, &self.names, &self.conditions.all, used)?;
+        let mut rows = join::read(compiler, &self.names, &self.conditions.all, self.filter.as_ref(), used)?;
         let types = rows.key.fields().iter().map(|(_, ty)| ty.clone());
         rows.key = key.into_iter().zip(types).collect::<Shape>();
         if let (Some(_), [(column, ty)]) = (&self.names.generated_key, rows.key.fields())
@@ -219,6 +231,13 @@ fn calls<'a>(
         forbid(call.children(), kind, "another one: they cannot be nested")?;
         if !calls.contains(&call) {
             calls.push(call);
+        }
+        if calls.len() > CALLS_MAX {
+            let kind = kind.name().to_ascii_lowercase();
+            return Err(SqlError::at(
+                call.span,
+                format!("A query can have at most {CALLS_MAX} calls of {kind} functions"),
+            ));
         }
     }
     Ok(calls)

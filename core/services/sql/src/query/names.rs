@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use klamm_sql_expr::FunctionKind;
 use klamm_sql_syntax::{Expr, ExprKind, Name, Query, SqlError, SqlType};
 
+use super::is_call;
 use super::plan::Extra;
 use super::shape::qualified;
 use crate::catalog::{ROWOFFSET, ROWPARTITION, ROWTIME, Role, Source, WINDOWEND, WINDOWSTART};
@@ -130,6 +132,9 @@ impl Names {
     /// The expression with the source in every column.
     pub(super) fn resolve(&self, expr: &Expr, clause: &str) -> Result<Expr, SqlError> {
         expr.try_rewrite(|part| {
+            if let Some(call) = self.with_default_argument(part) {
+                return Ok(Some(call));
+            }
             let ExprKind::Column { source, name } = &part.kind else { return Ok(None) };
             let source = self.source_of(source.as_ref(), name, clause)?.map(Name::new);
             Ok(Some(Expr::new(ExprKind::Column { source, name: name.clone() })))
@@ -138,6 +143,14 @@ impl Names {
 
     pub(super) fn resolve_all(&self, exprs: &[Expr], clause: &str) -> Result<Vec<Expr>, SqlError> {
         exprs.iter().map(|expr| self.resolve(expr, clause)).collect()
+    }
+
+    /// An aggregate function without arguments gets ROWTIME. COUNT needs none.
+    fn with_default_argument(&self, call: &Expr) -> Option<Expr> {
+        let ExprKind::Call { name, args } = &call.kind else { return None };
+        let takes_rowtime = args.is_empty() && name.text != "COUNT" && is_call(call, FunctionKind::Aggregate);
+        let args = takes_rowtime.then(|| vec![self.relations[0].column(ROWTIME)])?;
+        Some(Expr::new(ExprKind::Call { name: name.clone(), args }))
     }
 
     fn source_of(&self, alias: Option<&Name>, name: &Name, clause: &str) -> Result<Option<&str>, SqlError> {

@@ -46,10 +46,11 @@ pub(crate) struct Node {
 
 #[derive(Clone)]
 pub(crate) enum Input {
-    /// Rows have all value columns, and NULL in those that are not decoded.
+    /// Rows have all value columns, and NULL in those that are not decoded. They grow to `width` values.
     Source {
         source: Arc<Source>,
         decoded: Vec<bool>,
+        width: usize,
     },
     Join(Box<Join>),
     /// Rows have the state of each aggregate.
@@ -131,6 +132,8 @@ pub(crate) enum Step {
     Append(Vec<Extra>),
     /// Drops the records of a stream that fail, or that have no row.
     Where(Compiled),
+    /// Drops the records that a later `Where` would certainly drop, and leaves the errors to that.
+    Prefilter(Compiled),
     /// Turns the rows of a table that fail into tombstones.
     Keep(Compiled),
     /// Drops the records that have no row.
@@ -144,8 +147,11 @@ pub(crate) enum Step {
     NullJoinKey,
     /// Moves this many values from the end of the row into the key, and drops the record if one is NULL.
     Group(usize),
-    /// Appends the results of table functions, and gives one record for each.
-    Explode(Vec<CompiledTableFunction>),
+    /// Appends the results of table functions, and gives one record for each. Only the values that are `kept` are copied.
+    Explode {
+        functions: Vec<CompiledTableFunction>,
+        kept: Vec<bool>,
+    },
     /// Replaces the states of aggregates by their results.
     Results(Arc<[CompiledAggregate]>),
     Project(Projection),
@@ -168,7 +174,11 @@ pub(crate) enum Extra {
 
 /// The values of a new row.
 #[derive(Clone)]
-pub(crate) struct Projection(pub(crate) Vec<Output>);
+pub(crate) struct Projection {
+    pub(crate) outputs: Vec<Output>,
+    /// Whether each value can be written to its position in the old row, because no later output reads that.
+    pub(crate) is_in_place: bool,
+}
 
 #[derive(Clone)]
 pub(crate) enum Output {

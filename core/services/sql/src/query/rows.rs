@@ -1,12 +1,12 @@
 //! Adds the stateless steps to a plan.
 
 use klamm_sql_expr::{Compiler, FunctionKind};
-use klamm_sql_syntax::{Expr, ExprKind, SqlError, SqlType};
+use klamm_sql_syntax::{Expr, ExprKind, Literal, SqlError, SqlType};
 
 use super::names::Relation;
 use super::plan::{Extra, Input, KeyEncoding, Node, Output, Projection, Step};
 use super::shape::{Shape, Used};
-use super::{calls, list};
+use super::{calls, is_call, list};
 
 /// A plan under construction, with the meaning of its rows and keys.
 pub(super) struct Rows {
@@ -30,7 +30,7 @@ impl Rows {
             }
             shape.push(expr, column.ty.clone());
         }
-        let input = Input::Source { source: source.clone(), decoded };
+        let input = Input::Source { source: source.clone(), decoded, width: shape.len() };
         let mut node =
             Node::new(input, source.is_table(), source.window, KeyEncoding::External(source.key.clone()));
         node.row_ttl_ms = source.row_ttl_ms;
@@ -53,6 +53,25 @@ impl Rows {
         self.node.push(step, format!("FILTER {condition}"));
         self.node.is_filtered = true;
         Ok(())
+    }
+
+    /// Applies the conditions that only read this stream before it is joined. They must also be applied afterwards.
+    pub(super) fn prefilter(&mut self, compiler: &Compiler<'_>, conditions: &[&Expr]) {
+        let is_local = |part: &Expr| match &part.kind {
+            ExprKind::Column { .. } => self.shape.position(part).is_some(),
+            // A function without arguments, such as RANDOM, may give another result the second time.
+            ExprKind::Call { args, .. } => !args.is_empty(),
+            _ => true,
+        };
+        let local = conditions
+            .iter()
+            .filter(|condition| !self.node.is_table && condition.descendants().all(is_local));
+        let compiled: Vec<_> = local
+            .filter_map(|condition| Some((condition, compiler.predicate(condition, &self.shape).ok()?)))
+            .collect();
+        for (condition, predicate) in compiled {
+            self.node.push(Step::Prefilter(predicate), format!("FILTER {condition}"));
+        }
     }
 
     /// Replaces the key by the values of expressions.
@@ -95,10 +114,14 @@ impl Rows {
         }
         let functions: Vec<_> =
             calls.iter().map(|call| compiler.table_function(call, &self.shape)).collect::<Result<_, _>>()?;
+        let without_calls =
+            |part: &Expr| is_call(part, FunctionKind::Table).then(|| Expr::literal(Literal::Null));
+        let used = Used::of(&exprs.iter().map(|expr| expr.rewrite(without_calls)).collect::<Vec<_>>());
+        let kept = self.shape.fields().iter().map(|(column, _)| used.contains(column)).collect();
         for (call, function) in calls.iter().zip(&functions) {
             self.shape.push((*call).clone(), function.ty().clone());
         }
-        self.node.push(Step::Explode(functions), format!("FLAT MAP {}", list(calls)));
+        self.node.push(Step::Explode { functions, kept }, format!("FLAT MAP {}", list(calls)));
         Ok(())
     }
 
@@ -108,7 +131,7 @@ impl Rows {
         let (outputs, shape): (Vec<_>, Vec<_>) =
             fields.map(|(index, field)| (Output::Move(index), field.clone())).unzip();
         if outputs.len() < self.shape.len() {
-            self.node.steps.push(Step::Project(Projection(outputs)));
+            self.node.steps.push(Step::Project(Projection { outputs, is_in_place: true }));
             self.shape = shape.into_iter().collect();
         }
     }

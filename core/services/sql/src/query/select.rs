@@ -7,7 +7,7 @@ use klamm_sql_syntax::{Expr, ExprKind, Name, SelectItem, Span, SqlError, SqlType
 
 use super::names::{Names, Relation, is_window_bound};
 use super::shape::Shape;
-use crate::catalog::RESERVED_NAMES;
+use crate::catalog::{RESERVED_NAMES, check_room};
 
 /// A column of the result.
 pub(super) struct Item {
@@ -60,6 +60,7 @@ impl<'a> Expansion<'a> {
             let error = SqlError::at(expr.span, format!("Reserved column name in SELECT: {name}"));
             return Err(error.with_hint("Remove the column, or give it an alias."));
         }
+        check_room(self.items.len()).map_err(|error| error.or_at(expr.span))?;
         self.items.push(Item { name, expr, key: None });
         Ok(())
     }

@@ -95,8 +95,10 @@ impl Shape {
     /// Turns outputs that only copy a value into moves, where no later output reads that value.
     pub(super) fn projection(&self, outputs: Vec<(&Expr, Output)>) -> Projection {
         let mut is_read_later = vec![false; self.len()];
-        let mut reversed = Vec::with_capacity(outputs.len());
-        for (expr, output) in outputs.into_iter().rev() {
+        let (mut reversed, mut is_in_place) =
+            (Vec::with_capacity(outputs.len()), outputs.len() <= self.len());
+        for (position, (expr, output)) in outputs.into_iter().enumerate().rev() {
+            is_in_place = is_in_place && !is_read_later[position];
             let Output::Compute(compiled) = output else {
                 reversed.push(output);
                 continue;
@@ -110,7 +112,7 @@ impl Shape {
             }
         }
         reversed.reverse();
-        Projection(reversed)
+        Projection { outputs: reversed, is_in_place }
     }
 
     fn slot(&self, index: usize) -> Slot {

@@ -6,9 +6,7 @@ use klamm_streams_core::{JoinWindows, Joined, KStream, KTable, Materialized, Rep
 
 use super::serdes::{key_serde, row_serde};
 use super::{Builder, Flow, Key, Row, duration, internal_key_serde};
-use crate::query::{Input, Join, JoinMethod, JoinSide, Node};
-
-const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+use crate::query::{DAY_MS, Input, Join, JoinMethod, JoinSide, Node};
 
 /// The widths of the left and of the right part of a joined row.
 #[derive(Clone, Copy)]

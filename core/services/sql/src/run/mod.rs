@@ -18,7 +18,7 @@ use klamm_streams_core::{Consumed, KStream, KTable, Materialized, Produced, Stre
 
 pub(crate) use self::aggregate::Functions;
 pub(crate) use self::serdes::{Key, Row, internal_key_serde};
-use self::serdes::{key_serde, row_serde};
+use self::serdes::{key_serde, row_serde, source_serde};
 use self::stage::{Stage, Update};
 pub(crate) use self::steps::{Host, apply_all, extra_value, take_group};
 pub(crate) use self::timestamp::TimestampRule;
@@ -128,7 +128,7 @@ impl<'a> Builder<'a> {
     /// The records of a node after its steps and some more. Those of a table include tombstones.
     fn stream(&self, node: &Node, more: Vec<Step>) -> Result<KStream<Key, Row>, SqlError> {
         let flow = match &node.input {
-            Input::Source { source, decoded } => Flow::Stream(self.source(source, decoded)?),
+            Input::Source { source, decoded, width } => Flow::Stream(self.source(source, decoded, *width)?),
             Input::Join(join) => self.join(node, join, false)?,
             Input::Aggregate(aggregate) => self.aggregate(node, aggregate)?,
         };
@@ -157,11 +157,11 @@ impl<'a> Builder<'a> {
         (format!("steps-{number}"), Stage::new(steps, self.query_id, number, self.log))
     }
 
-    fn source(&self, source: &Source, decoded: &[bool]) -> Result<KStream<Key, Row>, SqlError> {
+    fn source(&self, source: &Source, decoded: &[bool], width: usize) -> Result<KStream<Key, Row>, SqlError> {
         let key = key_serde(&KeyEncoding::External(source.key.clone()), source.window)?;
         let extractor =
             timestamp::extractor(TimestampRule::of(source)?, self.settings.flag(THROW_ON_INVALID_TIMESTAMP));
-        let consumed = Consumed::with(key, source.value.codec()?.only(decoded).serde())
+        let consumed = Consumed::with(key, source_serde(source.value.codec()?.only(decoded), width))
             .with_name(&format!("source-{}", next(&self.sources)))
             .with_timestamp_extractor(extractor);
         Ok(self.streams.stream_with(&source.topic, consumed))

@@ -46,6 +46,31 @@ pub(super) fn row_serde() -> Serde<Row> {
     Serde::from_fns(write, encoding::read_row)
 }
 
+/// Reads the values of a source into rows with room for `width` values.
+pub(super) fn source_serde(format: RowCodec, width: usize) -> Serde<Row> {
+    if width == format.layout().columns.len() {
+        format.serde()
+    } else {
+        Serde::new(Widened { format, width })
+    }
+}
+
+struct Widened {
+    format: RowCodec,
+    width: usize,
+}
+
+impl Codec<Row> for Widened {
+    fn serialize(&self, cx: &SerdeContext<'_>, row: &Row, out: &mut Vec<u8>) -> Result<(), SerdeError> {
+        self.format.write(cx, row, out)
+    }
+
+    fn deserialize(&self, cx: &SerdeContext<'_>, bytes: &[u8]) -> Result<Row, SerdeError> {
+        let mut row = Vec::with_capacity(self.width);
+        self.format.read_into(cx, bytes, &mut row).map(|()| row)
+    }
+}
+
 pub(crate) fn internal_key_serde(window: Option<KeyWindow>) -> Serde<Key> {
     Serde::new(KeyCodec { format: None, window })
 }

@@ -2,7 +2,7 @@
 
 use klamm_client::producer::Header;
 use klamm_schema::Value;
-use klamm_sql_expr::{Compiled, CompiledTableFunction, Context, EvalError};
+use klamm_sql_expr::{Compiled, CompiledTableFunction, Context, EvalError, FixedContext};
 use klamm_streams_core::{Record, Result};
 
 use super::{Key, Row};
@@ -24,8 +24,8 @@ pub(super) trait Emitter: Host {
 
 pub(super) fn run(steps: &[Step], host: &mut impl Emitter, mut record: Record<Key, Row>) -> Result<()> {
     for (index, step) in steps.iter().enumerate() {
-        if let Step::Explode(functions) = step {
-            return explode(functions, &steps[index + 1..], host, record);
+        if let Step::Explode { functions, kept } = step {
+            return explode((functions, kept), &steps[index + 1..], host, record);
         }
         if !apply(step, host, &mut record) {
             return Ok(());
@@ -47,6 +47,11 @@ fn apply(step: &Step, host: &mut dyn Host, record: &mut Record<Key, Row>) -> boo
         Step::NullJoinKey => drop(record.key.take_if(|key| key.values.iter().all(Value::is_null))),
         Step::Where(predicate) => return record.value.as_ref().is_some_and(|row| predicate.test(row, host)),
         Step::Keep(predicate) => drop(record.value.take_if(|row| !predicate.test(row, host))),
+        Step::Prefilter(predicate) => {
+            return record.value.as_ref().is_some_and(|row| {
+                !matches!(predicate.try_eval(row, &mut FixedContext::new(0, 0)), Ok(Value::Boolean(false)))
+            });
+        }
         Step::RequireRow => return record.value.is_some(),
         Step::Append(extras) => {
             if let Some(mut row) = record.value.take() {
@@ -70,7 +75,7 @@ fn apply(step: &Step, host: &mut dyn Host, record: &mut Record<Key, Row>) -> boo
                 return false;
             }
         },
-        Step::Explode(_) => return false,
+        Step::Explode { .. } => return false,
     }
     true
 }
@@ -103,12 +108,19 @@ fn key_value(key: Option<&Key>, index: usize) -> Value {
 }
 
 fn project(projection: &Projection, host: &mut dyn Host, key: Option<&Key>, mut row: Row) -> Row {
-    let outputs = projection.0.iter().map(|output| match output {
+    let mut value = |output: &Output, row: &mut Row| match output {
         Output::Key(index) => key_value(key, *index),
         Output::Move(index) => std::mem::take(&mut row[*index]),
-        Output::Compute(expr) => expr.eval(&row, host),
-    });
-    outputs.collect()
+        Output::Compute(expr) => expr.eval(row, host),
+    };
+    if !projection.is_in_place {
+        return projection.outputs.iter().map(|output| value(output, &mut row)).collect();
+    }
+    for (position, output) in projection.outputs.iter().enumerate() {
+        row[position] = value(output, &mut row);
+    }
+    row.truncate(projection.outputs.len());
+    row
 }
 
 fn rekey(parts: &[Compiled], key_width: Option<usize>, host: &mut dyn Host, record: &mut Record<Key, Row>) {
@@ -136,14 +148,15 @@ pub(crate) fn take_group(row: &mut Row, width: usize) -> Option<Key> {
 
 /// The results of several functions are zipped, and padded with NULL.
 fn explode(
-    functions: &[CompiledTableFunction],
+    (functions, kept): (&[CompiledTableFunction], &[bool]),
     rest: &[Step],
     host: &mut impl Emitter,
     mut record: Record<Key, Row>,
 ) -> Result<()> {
-    let Some(row) = record.value.take() else { return Ok(()) };
+    let Some(mut row) = record.value.take() else { return Ok(()) };
     let mut results: Vec<_> =
         functions.iter().map(|function| function.eval(&row, host).into_iter()).collect();
+    row.iter_mut().zip(kept).filter(|(_, is_kept)| !**is_kept).for_each(|(value, _)| *value = Value::Null);
     for _ in 0..results.iter().map(ExactSizeIterator::len).max().unwrap_or(0) {
         let added = results.iter_mut().map(|values| values.next().unwrap_or_default());
         run(rest, host, record.clone().with_value(Some(row.iter().cloned().chain(added).collect())))?;

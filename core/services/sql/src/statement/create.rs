@@ -8,9 +8,13 @@ use klamm_sql_syntax::{ColumnDef, ColumnRole, CreateSource, Name, SourceKind, Sq
 
 use super::with::With;
 use super::{Plan, Planning, Prepared, replace, topic};
-use crate::catalog::{Action, Column, QueryKind, RESERVED_NAMES, Role, Source, headers_type, noun};
+use crate::catalog::{
+    Action, Column, QueryKind, RESERVED_NAMES, Role, Source, check_room, headers_type, noun,
+};
 use crate::run::TimestampRule;
-use crate::settings::{KEY_FORMAT, SOURCE_TABLES_ENABLED, Settings, VALUE_FORMAT, WRAP_SINGLE_VALUES};
+use crate::settings::{
+    KEY_FORMAT, REPLACE_ENABLED, SOURCE_TABLES_ENABLED, Settings, VALUE_FORMAT, WRAP_SINGLE_VALUES,
+};
 
 impl Planning<'_> {
     pub(super) fn create(&self, create: &CreateSource) -> Result<Plan, SqlError> {
@@ -62,7 +66,7 @@ impl Planning<'_> {
             return Err(SqlError::at(name.span, message));
         }
         if replaces {
-            self.settings.require(crate::settings::REPLACE_ENABLED, "CREATE OR REPLACE")?;
+            self.settings.require(REPLACE_ENABLED, "CREATE OR REPLACE")?;
         }
         let Some(existing) = self.catalog.source(&name.text) else { return Ok(None) };
         let message = format!("A {} with the name {} already exists", noun(existing.kind), name.text);
@@ -164,6 +168,7 @@ pub(super) fn check_column_name<'a>(name: &'a str, seen: &mut BTreeSet<&'a str>)
             SqlError::new(format!("{name} is a reserved column name")).with_hint("Choose another name.")
         );
     }
+    check_room(seen.len())?;
     if !seen.insert(name) {
         return Err(SqlError::new(format!("Duplicate column name: {name}")));
     }
