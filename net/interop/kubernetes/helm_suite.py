@@ -40,7 +40,7 @@ def rolled_out(release):
 
 
 def pods(release):
-    return {pod["metadata"]["name"]: pod for pod in cluster().get("pods", "-l", f"app.kubernetes.io/instance={release}")["items"]}
+    return {pod["metadata"]["name"]: pod for pod in (cluster().get("pods", "-l", f"app.kubernetes.io/instance={release}") or {"items": []})["items"]}
 
 
 def uninstall(release):
