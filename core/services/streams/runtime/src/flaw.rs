@@ -24,6 +24,8 @@ pub enum Flaw {
     LossIgnored,
     /// The local checkpoint names a changelog offset beyond the state that it belongs to.
     CheckpointAhead,
+    /// A query under exactly-once does not wait for the commit. It is not in [`Flaw::ALL`]: the SQL server injects it.
+    QueryReadsUncommitted,
 }
 
 impl Flaw {
@@ -55,6 +57,7 @@ impl Flaw {
             Self::RestoreStallsAtMarker => "restore-stalls-at-marker",
             Self::LossIgnored => "loss-ignored",
             Self::CheckpointAhead => "checkpoint-ahead",
+            Self::QueryReadsUncommitted => "query-reads-uncommitted",
         }
     }
 
@@ -72,6 +75,7 @@ impl Flaw {
             Self::RestoreStallsAtMarker => "restoration never passes a final transaction marker (KAFKA-6190)",
             Self::LossIgnored => "a fenced member keeps its tasks",
             Self::CheckpointAhead => "the local checkpoint is ahead of the local state",
+            Self::QueryReadsUncommitted => "a query reads the state of an open transaction",
         }
     }
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use klamm_service::{Direction, KeyRange, Store, StoreError};
 use klamm_streams_core::Task;
-use klamm_streams_core::state::{Keys, Stamped, StoreId, WindowQuery};
+use klamm_streams_core::state::{Keys, Stamped, StoreId, Window, WindowQuery};
 use serde::{Deserialize, Serialize};
 
 use crate::local::TaskId;
@@ -36,6 +36,9 @@ pub struct Query {
     pub from_ms: Option<i64>,
     /// The latest one. For a key of a versioned store, the time of the version.
     pub to_ms: Option<i64>,
+    /// The key and the window of the last entry of the previous page. The store must not have duplicates.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after: Option<(Base64, Option<(i64, i64)>)>,
     /// The most entries; by default [`QUERY_LIMIT_MAX`].
     pub limit: Option<usize>,
     /// Whether a standby task, or one that is restoring, may answer.
@@ -176,9 +179,11 @@ pub(crate) fn read(
     if state.spec(id).kind.is_windowed() {
         let keys = query.key.as_ref().map_or(Keys::Range(&range), |key| Keys::One(&key.0));
         let times = (query.from_ms.unwrap_or(0), query.to_ms.unwrap_or(i64::MAX));
-        let found = state
-            .window(id, disk)
-            .fetch(&WindowQuery { limit, ..WindowQuery::new(keys, times.0, times.1) })?;
+        let store = state.window(id, disk);
+        let last = query.after.as_ref().and_then(|(key, window)| Some((key, (*window)?)));
+        let last = last.map(|(key, (start, end))| store.bookmark(&key.0, Window { start, end }));
+        let page = WindowQuery { limit, after: last.as_ref(), ..WindowQuery::new(keys, times.0, times.1) };
+        let found = store.fetch(&page)?;
         let found = found.iter();
         return Ok(found
             .map(|it| entry(&it.key, Some((it.window.start, it.window.end)), &it.value, it.timestamp))
@@ -187,6 +192,7 @@ pub(crate) fn read(
     let plain = |key: &[u8], found: &Stamped| entry(key, None, &found.value, found.timestamp);
     let mut store = state.key_value(id, disk);
     let Some(Base64(key)) = &query.key else {
+        let range = query.after.iter().fold(range, |range, (last, _)| range.after(&last.0));
         return Ok(store
             .range(&range, Direction::Forward, limit)?
             .iter()

@@ -60,7 +60,7 @@ impl fmt::Debug for Asker {
 
 #[derive(Serialize, Deserialize)]
 enum Message {
-    Query(u64, Str, Query),
+    Query(u64, Str, Box<Query>),
     Answer(u64, Answer),
 }
 
@@ -186,7 +186,7 @@ impl QueryRouter {
             }
             Input::Message(from, message) => match serde_json::from_slice(&message) {
                 Ok(Message::Query(id, application, query)) => {
-                    let job = Job::new(cx, query, Asker::Thread(from, id), false);
+                    let job = Job::new(cx, *query, Asker::Thread(from, id), false);
                     self.start(cx, threads, Job { application, places: Vec::new(), ..job });
                 }
                 Ok(Message::Answer(id, answer)) => self.on_answer(cx, threads, id, answer),
@@ -245,7 +245,11 @@ impl QueryRouter {
             match job.places.pop() {
                 None => return self.reply(cx, id, &job, Err(job.error.clone())),
                 Some(Place::Thread(index)) => {
-                    break send(cx, index, &Message::Query(id, job.application.clone(), job.query.clone()));
+                    break send(
+                        cx,
+                        index,
+                        &Message::Query(id, job.application.clone(), job.query.clone().into()),
+                    );
                 }
                 Some(Place::Owners) => {
                     let owners = threads.thread(&job.application).map(|thread| thread.owners(&job.query));

@@ -202,9 +202,9 @@ impl StreamThread {
         &self.shared.counters.totals
     }
 
-    /// The instances in its group, as of the last heartbeat.
-    pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
-        self.session.iter().flat_map(Session::endpoints).map(|it| &it.endpoint)
+    /// The instances in its group with their partitions, as of the last heartbeat.
+    pub fn endpoints(&self) -> impl Iterator<Item = &EndpointPartitions> {
+        self.session.iter().flat_map(Session::endpoints)
     }
 
     /// Reports its metrics, with the label `application`.

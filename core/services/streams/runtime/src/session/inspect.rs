@@ -6,6 +6,7 @@ use klamm_streams_core::Task;
 
 use super::Session;
 use crate::active::Active;
+use crate::flaw::Flaw;
 use crate::interrupt::Result;
 use crate::local::TaskId;
 use crate::query::{self, Query, QueryError};
@@ -106,7 +107,9 @@ impl Session {
         let restoring =
             || Lookup::Refused(QueryError::Unavailable(format!("the task {id} is restoring its state")));
         if let Some(Active { replica, is_dirty, .. }) = self.active.get_mut(&id) {
-            let is_hidden = *is_dirty && shared.config.is_transactional();
+            let is_hidden = *is_dirty
+                && shared.config.is_transactional()
+                && !shared.config.has_flaw(Flaw::QueryReadsUncommitted);
             return if is_hidden { Lookup::AfterCommit } else { Lookup::Ready(&mut replica.task) };
         }
         let is_recent = |max_lag| self.restorer.lag(id).is_some_and(|lag| lag <= max_lag);

@@ -24,6 +24,8 @@ const POLL: ConsumerCommand = ConsumerCommand::Poll { max_records: 1024, timeout
 struct Queue {
     partition: TopicPartition,
     port: Port,
+    start: Option<Offset>,
+    /// Without `start`: whether the existing records are skipped.
     starts_at_end: bool,
     records: VecDeque<ConsumerRecord>,
     /// The end of the partition when the run began.
@@ -77,6 +79,7 @@ impl Feed {
         consumer.command(cx, ConsumerAction::ListOffsets(RequestId(0), ends));
         let is_latest = config.consumer.auto_offset_reset == OffsetReset::Latest;
         let queue = |Source { partition, port, reset }| Queue {
+            start: config.start_offsets.get(&partition).copied(),
             partition,
             port,
             starts_at_end: extent == Extent::Endless
@@ -208,9 +211,8 @@ impl Feed {
                 Some(Err(code)) => return Err(format!("cannot find the end of {name}: {code}")),
                 _ => return Err(format!("cannot find the end of {name}")),
             };
-            let is_at_end = queue.starts_at_end || queue.end == 0;
-            starts
-                .push((name.clone(), if is_at_end { StartAt::Offset(queue.end) } else { StartAt::Earliest }));
+            let start = queue.start.or((queue.starts_at_end || queue.end == 0).then_some(queue.end));
+            starts.push((name.clone(), start.map_or(StartAt::Earliest, StartAt::Offset)));
         }
         self.consumer.command(cx, ConsumerCommand::Assign(starts).into());
         self.is_positioned = true;

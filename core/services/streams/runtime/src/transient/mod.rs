@@ -44,7 +44,7 @@ pub struct TransientRun {
 
 impl TransientRun {
     /// `partitions` has the number of partitions of each input topic. Of `config`, the client, the consumer, the task, the
-    /// registry, the commit interval and the key prefix apply.
+    /// registry, the start offsets, the commit interval and the key prefix apply.
     ///
     /// # Errors
     /// The topology has a global store, or the configuration is invalid.
