@@ -1,3 +1,35 @@
-//! The SQL server with ksqlDB's REST API, as a state machine.
+//! The SQL server with ksqlDB's REST API, as a state machine. `docs/use/sql/server.md` is its manual, and decision 0033
+//! explains its design.
+//!
+//! Every task of a [`Server`] follows the command topic, and runs one stream thread for each persistent query. The first task
+//! also serves all requests.
+//!
+//! # Events
+//! | name | fields | meaning |
+//! |---|---|---|
+//! | `command applied` | `version`, `command` | the catalogue has this version after the command with this id |
+//! | `query failed` | `query`, `reason`, `retry_ms` | a persistent query has stopped, and will start again |
+//! | `statements are refused from now on` | `reason` | the command topic has a record that this server cannot apply |
 
 #![forbid(unsafe_code)]
+
+mod config;
+mod endpoints;
+mod error;
+mod flaw;
+mod housekeeping;
+mod job;
+mod kafka;
+mod log;
+mod node;
+mod queries;
+mod request;
+mod results;
+mod server;
+mod statements;
+mod work;
+
+pub use config::{Config, Connect, ProcessingLogConfig};
+pub use flaw::Flaw;
+pub use log::command_record;
+pub use server::Server;

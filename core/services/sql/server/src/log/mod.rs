@@ -1,0 +1,237 @@
+//! The command topic, and the state that its records add up to.
+//!
+//! A command names the version of the catalogue that it was planned for, and changes nothing if another command has come first.
+//! So any server may write at any time. It learns the outcome by reading its record back, which also proves that it is durable.
+
+mod append;
+mod entry;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use klamm_client::consumer::{ConsumerError, ConsumerRecord, RequestId};
+use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_common::types::Offset;
+use klamm_service::{Client, Cx, Event, ExchangeId, Input, Str, Timestamp};
+use klamm_sql::{ApplyError, Catalog, Command, Settings};
+use klamm_wire::ErrorCode;
+
+use crate::config::Config;
+pub(crate) use append::Append;
+pub(crate) use entry::{Change, Entry, Start};
+
+/// The effect of an entry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Done {
+    /// The `commandSequenceNumber` of the API.
+    pub(crate) offset: Offset,
+    pub(crate) message: String,
+    pub(crate) query_id: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Awaited {
+    pub(crate) token: String,
+    /// Set when the entry has been read: its effect, if it has had one.
+    pub(crate) outcome: Option<Option<Done>>,
+}
+
+/// What all servers agree on.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct State {
+    pub(crate) catalog: Catalog,
+    /// The server's defaults, with the changes of `ALTER SYSTEM`.
+    pub(crate) settings: Settings,
+    /// For the group of each query in the catalogue.
+    pub(crate) starts: BTreeMap<Str, Vec<Start>>,
+    /// The groups of terminated queries, until their topics are deleted.
+    pub(crate) retired: BTreeSet<Str>,
+    /// The last effect of each command id.
+    pub(crate) statuses: BTreeMap<String, Done>,
+    pub(crate) is_terminated: bool,
+    /// The offset of the next record.
+    pub(crate) end: Offset,
+}
+
+impl State {
+    /// `None` if the entry has lost a race, or is a duplicate. The error continues a sentence about the record.
+    pub(crate) fn apply(
+        &mut self,
+        config: &Config,
+        entry: &Entry,
+        offset: Offset,
+    ) -> Result<Option<Done>, String> {
+        let mut done = Done { offset, message: String::new(), query_id: None };
+        match &entry.change {
+            _ if self.is_terminated => return Ok(None),
+            Change::Catalog { command, starts } => {
+                let applied = match self.catalog.apply(command) {
+                    Ok(applied) => applied,
+                    Err(ApplyError::Stale) => return Ok(None),
+                    Err(error) => return Err(format!("cannot be applied: {error}")),
+                };
+                if let Some(query) = command.query() {
+                    self.starts.entry(config.group_id(query)).or_insert_with(|| starts.clone());
+                }
+                if !applied.stopped.is_empty() {
+                    let live: BTreeSet<Str> =
+                        self.catalog.queries().map(|query| config.group_id(query)).collect();
+                    self.retired
+                        .extend(self.starts.extract_if(.., |group, _| !live.contains(group)).map(|it| it.0));
+                }
+                (done.message, done.query_id) = (applied.message, applied.query_id);
+            }
+            Change::Setting { name, value } => {
+                let unknown = |error| format!("was written by a newer version of Klamm: {error}");
+                self.settings.set(name, value).map_err(unknown)?;
+                done.message = format!("System property {name} was set to {value}.");
+            }
+            Change::Terminate => {
+                self.is_terminated = true;
+                self.retired.extend(std::mem::take(&mut self.starts).into_keys());
+                done.message = "The cluster was terminated.".into();
+            }
+        }
+        self.statuses.insert(entry.id.clone(), done.clone());
+        Ok(Some(done))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct CommandLog {
+    pub(crate) state: State,
+    /// Why no further command is applied.
+    pub(crate) fault: Option<String>,
+    pub(crate) is_loaded: bool,
+    /// The entries that jobs have sent.
+    pub(crate) awaited: BTreeMap<ExchangeId, Awaited>,
+    /// Opened when the topic exists.
+    reader: Option<Client<TopicReader>>,
+    tickets: u64,
+    caught_up: u64,
+}
+
+impl CommandLog {
+    pub(crate) fn new(config: &Config) -> Self {
+        Self {
+            state: State { settings: config.settings.clone(), ..State::default() },
+            fault: None,
+            is_loaded: false,
+            awaited: BTreeMap::new(),
+            reader: None,
+            tickets: 0,
+            caught_up: 0,
+        }
+    }
+
+    pub(crate) fn open(&mut self, cx: &mut Cx<'_, ()>, config: &Config) {
+        let create = |cluster, rng| TopicReader::new(ReaderConfig::new(cluster, config.command_topic()), rng);
+        self.reader.get_or_insert_with(|| Client::new(cx, create));
+    }
+
+    /// Starts to read to the current end, and returns a ticket for [`CommandLog::has_caught_up`].
+    pub(crate) fn catch_up(&mut self, cx: &mut Cx<'_, ()>) -> u64 {
+        self.tickets += 1;
+        self.reader
+            .iter_mut()
+            .for_each(|reader| reader.command(cx, ReaderCommand::CatchUp(RequestId(self.tickets))));
+        self.tickets
+    }
+
+    pub(crate) fn has_caught_up(&self, ticket: u64) -> bool {
+        ticket <= self.caught_up || self.fault.is_some()
+    }
+
+    pub(crate) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
+        self.reader.iter_mut().for_each(|reader| reader.drive(cx, input));
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
+        self.reader.as_ref()?.next_deadline()
+    }
+
+    /// Applies what the reader has delivered. Returns whether there was anything.
+    pub(crate) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> bool {
+        let mut has_progress = false;
+        while let Some(outcome) = self.reader.as_mut().and_then(Client::outcome) {
+            has_progress = true;
+            if self.fault.is_none()
+                && let Err(reason) = self.on_outcome(cx, config, outcome)
+            {
+                let fault = format!("cannot use the command topic {}: {reason}", config.command_topic());
+                cx.observe(Event::error("statements are refused from now on").with("reason", fault.clone()));
+                self.fault = Some(fault);
+            }
+        }
+        has_progress
+    }
+
+    fn on_outcome(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        config: &Config,
+        outcome: ReaderOutcome,
+    ) -> Result<(), String> {
+        match outcome {
+            ReaderOutcome::Records(records) => {
+                records.iter().try_for_each(|record| self.on_record(cx, config, record))?;
+            }
+            ReaderOutcome::Loaded => {
+                let position = self.reader.as_ref().and_then(|reader| reader.machine().position(0));
+                if self.state.end == 0 && position > Some(0) {
+                    return Err(INCOMPLETE.into());
+                }
+                self.is_loaded = true;
+            }
+            ReaderOutcome::CaughtUp(RequestId(ticket)) => self.caught_up = self.caught_up.max(ticket),
+            ReaderOutcome::Reset if !self.state.is_terminated => {
+                return Err("it was deleted and created again. Restart all servers".into());
+            }
+            ReaderOutcome::Error(ConsumerError::Partition(_, ErrorCode::TOPIC_AUTHORIZATION_FAILED))
+                if !self.is_loaded =>
+            {
+                return Err("the server needs the Read permission on it".into());
+            }
+            ReaderOutcome::Error(error) => {
+                cx.observe(Event::warn("cannot read the command topic").with("reason", error.to_string()));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn on_record(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        config: &Config,
+        record: &ConsumerRecord,
+    ) -> Result<(), String> {
+        let about = |what: String| format!("the record at offset {} {what}", record.offset);
+        let entry = Entry::from_bytes(record.value.as_deref().unwrap_or_default()).map_err(about)?;
+        // A broker that has lost records sends the reader back to the beginning.
+        if record.offset < self.state.end {
+            return Err("it has lost records that this server has read. Restart all servers".into());
+        }
+        if record.offset > self.state.end {
+            return Err(INCOMPLETE.into());
+        }
+        let done = self.state.apply(config, &entry, record.offset).map_err(about)?;
+        self.state.end = record.offset + 1;
+        if done.is_some() && cx.instance.task == 0 {
+            let event =
+                if self.is_loaded { Event::info("command applied") } else { Event::debug("command applied") };
+            cx.observe(event.with("version", self.state.catalog.version()).with("command", entry.id));
+        }
+        if let Some(awaited) = self.awaited.values_mut().find(|awaited| awaited.token == entry.token) {
+            awaited.outcome.get_or_insert(done);
+        }
+        Ok(())
+    }
+}
+
+const INCOMPLETE: &str = "records are missing, because they were deleted or another program has written to it. Restore the topic, \
+    with retention.ms=-1, or choose another ksql.service.id and run the statements again";
+
+/// The value of the record that stores a command, whose query reads its topics from the beginning. The record needs no key.
+pub fn command_record(command: Command) -> Vec<u8> {
+    Entry::new(String::new(), "command".into(), Change::Catalog { command, starts: Vec::new() }).to_bytes()
+}

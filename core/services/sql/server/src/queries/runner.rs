@@ -1,0 +1,201 @@
+//! One persistent query in one task: its stream thread is started, replaced, and started again after a failure.
+
+use std::sync::Arc;
+
+use klamm_common::types::TopicPartition;
+use klamm_service::{Cx, Event, Str, Timestamp};
+use klamm_sql::{PersistentQuery, ProcessingLog};
+use klamm_streams_runtime::{Guarantee, State, StreamThread};
+
+use super::report::{ERRORS_MAX, QueryError, Report, Samples, Statistics};
+use super::wipe;
+use crate::config::Config;
+use crate::flaw::Flaw;
+use crate::log::Start;
+
+/// A query that has run this long has recovered: its next failure is retried soon.
+const RECOVERY_MS: i64 = 60_000;
+
+#[derive(Clone, Debug)]
+pub(super) struct Runner {
+    pub(super) group: Str,
+    /// As the catalogue has it, or last had it.
+    pub(super) query: Arc<PersistentQuery>,
+    pub(super) thread: Option<StreamThread>,
+    /// It has been terminated, or the server stops.
+    pub(super) is_ending: bool,
+    /// The entry about its last failure, until it is sent to the processing log.
+    pub(super) unlogged: Option<Vec<u8>>,
+    starts: Vec<Start>,
+    /// Whether it existed before this server started.
+    is_restored: bool,
+    /// The revision that the thread runs.
+    revision: u32,
+    started_at: Timestamp,
+    start_at: Timestamp,
+    /// The failures in a row.
+    failures: u32,
+    has_failed: bool,
+    errors: Vec<QueryError>,
+    /// The totals of earlier threads.
+    earlier: Statistics,
+    samples: Samples,
+}
+
+impl Runner {
+    pub(super) fn new(
+        group: Str,
+        query: Arc<PersistentQuery>,
+        starts: Vec<Start>,
+        is_restored: bool,
+    ) -> Self {
+        Self {
+            group,
+            revision: query.revision,
+            query,
+            thread: None,
+            is_ending: false,
+            unlogged: None,
+            starts,
+            is_restored,
+            started_at: Timestamp::default(),
+            start_at: Timestamp::default(),
+            failures: 0,
+            has_failed: false,
+            errors: Vec::new(),
+            earlier: Statistics::default(),
+            samples: Samples::default(),
+        }
+    }
+
+    pub(super) fn update(&mut self, cx: &mut Cx<'_, ()>, query: &Arc<PersistentQuery>) {
+        let before = std::mem::replace(&mut self.query, query.clone());
+        if before.revision != query.revision {
+            (self.start_at, self.failures) = (Timestamp::default(), 0);
+            self.thread.iter_mut().for_each(|thread| thread.stop(cx));
+        } else if before.is_paused != query.is_paused {
+            self.thread.iter_mut().for_each(|thread| thread.set_paused(cx, query.is_paused));
+        }
+    }
+
+    pub(super) fn end(&mut self, cx: &mut Cx<'_, ()>) {
+        if !std::mem::replace(&mut self.is_ending, true) {
+            self.thread.iter_mut().for_each(|thread| thread.stop(cx));
+        }
+    }
+
+    /// Whether a thread still runs something that the catalogue no longer has.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.thread.is_some() && (self.is_ending || self.revision != self.query.revision)
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Timestamp> {
+        match &self.thread {
+            Some(thread) if thread.result().is_some() => Some(Timestamp::default()),
+            Some(thread) => thread.next_deadline(),
+            None => Some(self.start_at).filter(|_| !self.is_ending),
+        }
+    }
+
+    /// Returns whether a thread has ended. Its answers must have been taken.
+    pub(super) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> bool {
+        let result = self.thread.as_ref().and_then(StreamThread::result);
+        if let Some(result) = &result {
+            self.earlier = self.totals(config);
+            self.thread.take().into_iter().for_each(|thread| thread.close(cx));
+            if let Err(reason) = result
+                && !self.is_ending
+            {
+                self.on_failure(cx, config, reason);
+            }
+        }
+        if self.thread.is_none() && !self.is_ending && self.start_at <= cx.now.monotonic {
+            (self.revision, self.started_at) = (self.query.revision, cx.now.monotonic);
+            match self.start(cx, config) {
+                Ok(thread) => self.thread = Some(thread),
+                Err(reason) => self.on_failure(cx, config, &reason),
+            }
+        }
+        result.is_some()
+    }
+
+    /// A failed query counts as running again when its new thread has got past its first commit interval.
+    pub(super) fn sample(&mut self, now: Timestamp, config: &Config) {
+        let interval_ms = self.query.settings.number("commit.interval.ms").unwrap_or(0).min(RECOVERY_MS);
+        let is_running = self.thread.as_ref().is_some_and(|thread| thread.state() == State::Running);
+        self.has_failed &= !is_running || now < self.started_at.after_ms(interval_ms + 1_000);
+        self.samples.add(now, self.totals(config));
+    }
+
+    pub(super) fn report(&self, now: Timestamp, config: &Config) -> Report {
+        let statistics = self.samples.with_rates(now, self.totals(config));
+        Report { has_failed: self.has_failed, errors: self.errors.clone(), statistics }
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    fn totals(&self, config: &Config) -> Statistics {
+        let mut totals = self.earlier;
+        if let Some(own) = self.thread.as_ref().map(StreamThread::totals) {
+            let written =
+                |topic: Option<&str>| topic.and_then(|it| own.written.get(it)).copied().unwrap_or(0);
+            totals.consumed_total += own.consumed;
+            totals.produced_total += written(self.query.sink.as_ref().map(|sink| &*sink.topic));
+            totals.failed_total += written(config.processing_topic().as_deref());
+        }
+        totals
+    }
+
+    fn start(&self, cx: &mut Cx<'_, ()>, config: &Config) -> Result<StreamThread, String> {
+        let log = config.processing_log();
+        let topology = self.query.topology(&log).map_err(|error| error.to_string())?;
+        let mut settings = config.thread_config(self.group.clone(), &self.query.settings);
+        settings.task = self.query.task_config(&log, settings.task);
+        let budget = &mut settings.task.budget;
+        budget.cache_bytes = budget.cache_bytes.div_ceil(cx.instance.tasks);
+        budget.memory_bytes = budget.memory_bytes.div_ceil(cx.instance.tasks);
+        settings.key_prefix = wipe::persistent_prefix(&self.group).into();
+        let start = |(topic, partition, offset): &Start| {
+            (TopicPartition { topic: topic.clone(), partition: *partition }, *offset)
+        };
+        settings.start_offsets = self.starts.iter().map(start).collect();
+        if config.has_flaw(Flaw::StartOffsetsForgotten)
+            && !std::mem::take(&mut settings.start_offsets).is_empty()
+        {
+            settings.consumer.auto_offset_reset = klamm_client::consumer::OffsetReset::Latest;
+        }
+        if config.has_flaw(Flaw::GuaranteeForgotten) && self.is_restored {
+            settings.guarantee = Guarantee::AtLeastOnce;
+        }
+        if config.has_flaw(Flaw::PullReadsUncommitted) {
+            settings.flaw = Some(klamm_streams_runtime::Flaw::QueryReadsUncommitted);
+        }
+        let mut thread = StreamThread::new(cx, &topology, settings)?;
+        thread.set_paused(cx, self.query.is_paused);
+        Ok(thread)
+    }
+
+    fn on_failure(&mut self, cx: &mut Cx<'_, ()>, config: &Config, reason: &str) {
+        let now = cx.now.monotonic;
+        if self.started_at.after_ms(RECOVERY_MS) <= now {
+            self.failures = 0;
+        }
+        let wait_ms =
+            (i64::from(config.retry_initial_ms) << self.failures.min(24)).min(config.retry_max_ms.into());
+        (self.start_at, self.failures, self.has_failed) =
+            (now.after_ms(wait_ms.max(1)), self.failures + 1, true);
+        if self.errors.len() == ERRORS_MAX {
+            self.errors.remove(0);
+        }
+        self.errors.push(QueryError {
+            timestamp: cx.now.wall_ms,
+            error_message: reason.into(),
+            kind: "UNKNOWN".into(),
+        });
+        self.unlogged = Some(ProcessingLog::query_error(&self.query.id, reason, cx.now.wall_ms));
+        let event = Event::warn("query failed").with("query", self.query.id.clone());
+        cx.observe(event.with("reason", reason.to_owned()).with("retry_ms", wait_ms));
+    }
+}
