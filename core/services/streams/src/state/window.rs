@@ -165,6 +165,11 @@ impl<'a> WindowBytes<'a> {
         Ok(found)
     }
 
+    /// An entry without a value for [`WindowQuery::after`], in a store without duplicates.
+    pub fn bookmark(&self, key: &[u8], window: Window) -> WindowEntry {
+        self.entry(key.into(), self.position(window, 0), Stamped { value: [][..].into(), timestamp: 0 })
+    }
+
     /// One page of the entries of all keys between two inclusive times, by time, tie and key. It needs the time index.
     /// Entries that have expired may still be among them.
     pub fn by_time(
