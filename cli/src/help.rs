@@ -13,7 +13,7 @@ const TEMPLATE: &str = "\
 {all-args}{after-help}";
 
 /// The commands of `klamm-cli-services`, other than the tools of Kafka and Confluent.
-const SERVICES: [&str; 5] = ["connect", "mirror", "registry", "rest", "schema"];
+const SERVICES: [&str; 9] = ["balancer", "connect", "console", "mirror", "operator", "registry", "rest", "schema", "sql"];
 
 /// What people type, by command.
 const EXAMPLES: &[(&str, &[&str])] = &[
@@ -277,10 +277,7 @@ pub fn shorten(command: Command) -> Command {
     let services = named(|name| SERVICES.contains(&name));
     let tools = named(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
     let mut lines = wrapped("Kafka's tools, with Kafka's flags:", &tools);
-    lines.push(match &services[..] {
-        [] => "For installation: completion (shell completion), manual (man pages)".to_owned(),
-        names => format!("Services: {}. For installation: completion, manual", names.join(", ")),
-    });
+    lines.push(format!("Services: {}. Setup: completion, manual", services.join(" ")));
     let codes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let codes: Vec<String> =
         codes.lines().skip(1).map(|code| format!("[{}", code.trim().replacen("  ", "] ", 1))).collect();

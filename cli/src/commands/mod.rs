@@ -46,6 +46,9 @@ macro_rules! commands {
         #[derive(Debug, Subcommand)]
         pub enum Command {
             $($(#[doc = $doc])+ $(#[cfg($cfg)])? $name($arguments),)*
+            /// `klamm console`.
+            #[command(flatten)]
+            Console(klamm_console::Command),
             /// The commands of the services.
             #[cfg(feature = "schema")]
             #[command(flatten)]
@@ -60,6 +63,7 @@ macro_rules! commands {
             pub fn run(self, context: &Context) -> Outcome {
                 match self {
                     $($(#[cfg($cfg)])? Self::$name(command) => command.run(context),)*
+                    Self::Console(command) => command.run(context),
                     #[cfg(feature = "schema")]
                     Self::Services(command) => command.run(context),
                 }
