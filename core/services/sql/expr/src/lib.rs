@@ -25,6 +25,6 @@ pub use function::{
 };
 pub use klamm_schema::Value;
 pub use value::{
-    cast, compare, date_text, distinct_keys, double_text, equals, fit_decimal, hash_map_order, java_hash,
-    literal_value, map_insert, parse_date, parse_time, parse_timestamp, time_text, timestamp_text, to_text,
+    cast, compare, date_text, distinct_keys, double_text, equals, fit_decimal, hash_map_order, literal_value,
+    parse_date, parse_time, parse_timestamp, time_text, timestamp_text, to_text,
 };

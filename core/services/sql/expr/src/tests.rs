@@ -19,6 +19,7 @@ fn registry() -> Registry {
             "APPLY",
             vec![Overload::scalar("(value T, f (T) => U) -> U", |args, cx| args.apply(1, &[&args[0]], cx))],
         ),
+        ("TWICE", vec![Overload::scalar("(value T, f (T) => T) -> T", twice)]),
         ("WIDE", vec![Overload::scalar("(value DOUBLE) -> DOUBLE", |args, _| Ok(args[0].clone()))]),
         (
             "PICK",
@@ -40,6 +41,11 @@ fn registry() -> Registry {
         registry.add(overloads.into_iter().fold(Function::new(name, "OTHER", ""), Function::with));
     }
     registry
+}
+
+fn twice(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let once = args.apply(1, &[&args[0]], cx)?;
+    args.apply(1, &[&once], cx)
 }
 
 fn rows(args: Args<'_>, _: &mut dyn Context) -> Result<Vec<Value>, EvalError> {
@@ -170,6 +176,28 @@ fn the_deepest_expressions_fit_the_stack_of_a_thread() {
 }
 
 #[test]
+fn lambdas_fail_when_their_work_or_their_values_grow_exponentially() {
+    let nested = |levels: usize, start: &str, step: &str| {
+        let heads: String = (1..levels).map(|level| format!("TWICE(x{}, x{level} => ", level - 1)).collect();
+        let step = step.replace('x', &format!("x{}", levels - 1));
+        run(&format!("TWICE({start}, x0 => {heads}{step}{}", ")".repeat(levels))).unwrap()
+    };
+    assert_eq!(nested(10, "0", "x + 1"), ("1024".to_owned(), 0));
+    assert_eq!(nested(50, "0", "x + 1"), ("null".to_owned(), 1));
+    assert_eq!(nested(6, "'a'", "x + x"), ("null".to_owned(), 1));
+}
+
+#[test]
+fn structs_in_a_list_gain_a_limited_number_of_fields() {
+    let array = |count| {
+        let items: Vec<_> = (0..count).map(|index| format!("STRUCT(f{index} := 1)")).collect();
+        run(&format!("ARRAY[{}]", items.join(", ")))
+    };
+    assert_eq!(array(2).unwrap().0, "[Struct{F0=1}, Struct{F1=1}]");
+    assert!(array(1_000).is_err());
+}
+
+#[test]
 fn like_agrees_with_backtracking() {
     fn reference(pattern: &[char], text: &[char]) -> bool {
         match pattern {
@@ -208,8 +236,13 @@ fn distinct_keys_agrees_with_inserting_one_by_one() {
     check(prop::collection::vec((0..4, any::<i32>()), 0..10), |pairs| {
         let entries: Vec<_> =
             pairs.iter().map(|(key, value)| (Value::Int32(*key), Value::Int32(*value))).collect();
-        let mut inserted = Vec::new();
-        entries.iter().cloned().for_each(|(key, value)| map_insert(&mut inserted, key, value));
+        let mut inserted: Vec<(Value, Value)> = Vec::new();
+        for (key, value) in entries.clone() {
+            match inserted.iter_mut().find(|entry| entry.0 == key) {
+                Some(entry) => entry.1 = value,
+                None => inserted.push((key, value)),
+            }
+        }
         prop_assert_eq!(distinct_keys(entries), inserted);
         Ok(())
     });

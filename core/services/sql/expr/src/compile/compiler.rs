@@ -39,15 +39,6 @@ impl<'a> Compiler<'a> {
         Ok(compiled(Typed::new(node, SqlType::Boolean)))
     }
 
-    /// Compiles an expression whose numbers widen to the given type.
-    pub fn compile_as(&self, expr: &Expr, scope: &dyn Scope, ty: &SqlType) -> Result<Compiled, SqlError> {
-        self.checker(scope)
-            .check(expr)?
-            .convert(ty, Rules::Widen)
-            .map(compiled)
-            .map_err(|it| it.or_at(expr.span))
-    }
-
     /// Evaluates an expression without columns, and coerces the value as INSERT VALUES does. Any failure is an error.
     ///
     /// Numbers widen, decimals must fit without rounding, strings convert to time types, and structs may omit fields.

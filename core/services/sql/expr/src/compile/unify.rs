@@ -10,6 +10,9 @@ use super::checker::{Checked, Checker, Typed};
 use crate::value::arithmetic::common_type;
 use crate::value::{Conversion, Rules};
 
+/// Structs of different types are merged only up to this many fields, because every item then gets all of them.
+const MERGED_FIELDS_MAX: usize = 100;
+
 impl Checker<'_> {
     /// The items, converted to their common type. If all are NULL, they stay without a type.
     pub(super) fn unified(&mut self, exprs: &mut dyn Iterator<Item = &Expr>) -> Checked<Vec<Typed>> {
@@ -59,7 +62,9 @@ fn merge(common: &SqlType, ty: &SqlType, values: Option<&[&Value]>) -> Option<Sq
             merge_parts(common_key, key, &|map| entries(map).iter().map(|entry| &entry.0).collect())?,
             merge_parts(common_value, value, &|map| entries(map).iter().map(|entry| &entry.1).collect())?,
         )),
-        (SqlType::Struct(known), SqlType::Struct(fields)) => {
+        (SqlType::Struct(known), SqlType::Struct(fields))
+            if known.len().max(fields.len()) <= MERGED_FIELDS_MAX =>
+        {
             let mut merged = known.to_vec();
             for (index, StructField { name, ty }) in fields.iter().enumerate() {
                 match common.field(name) {

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use klamm_schema::Value;
 
-use super::node::{Env, NULL, Node};
+use super::env::{Env, NULL};
+use super::node::Node;
 use crate::context::{Context, EvalError};
 use crate::function::{Args, Lambda, Scalar};
 
@@ -53,6 +54,6 @@ impl Lambda for Lambdas<'_> {
         let Some(Node::Lambda(body)) = self.nodes.get(index) else {
             return Err(EvalError::new("The argument is not a lambda"));
         };
-        body.eval(&Env { row: self.env.row, params, outer: Some(self.env) }, cx).map(Cow::into_owned)
+        body.eval(&self.env.with_params(params), cx).map(Cow::into_owned)
     }
 }

@@ -8,7 +8,8 @@ use klamm_schema::Value;
 use klamm_sql_syntax::SqlType;
 
 use super::call::with_args;
-use super::node::{Env, Node};
+use super::env::{Env, Steps};
+use super::node::Node;
 use crate::context::{Context, EvalError};
 use crate::function::{Aggregate, Args, TableFunction};
 
@@ -32,22 +33,17 @@ impl Compiled {
 
     /// The value for a row. A failure is reported to the context, and the value is NULL.
     pub fn eval(&self, row: &[Value], cx: &mut dyn Context) -> Value {
-        self.eval_ref(row, cx).into_owned()
-    }
-
-    /// Like [`Compiled::eval`], without copying a value that the row or the expression holds.
-    pub fn eval_ref<'a>(&'a self, row: &'a [Value], cx: &mut dyn Context) -> Cow<'a, Value> {
-        self.node.eval_or_null(&Env::new(row), cx)
+        self.node.eval_or_null(&Env::new(row, &Steps::default()), cx).into_owned()
     }
 
     /// The value for a row, or the failure. Failures that make only a part NULL are still reported to the context.
     pub fn try_eval(&self, row: &[Value], cx: &mut dyn Context) -> Result<Value, EvalError> {
-        self.node.eval(&Env::new(row), cx).map(Cow::into_owned)
+        self.node.eval(&Env::new(row, &Steps::default()), cx).map(Cow::into_owned)
     }
 
     /// Whether a predicate is true for a row. A failure is reported to the context, and counts as false.
     pub fn test(&self, row: &[Value], cx: &mut dyn Context) -> bool {
-        let truth = self.node.truth(&Env::new(row), cx);
+        let truth = self.node.truth(&Env::new(row, &Steps::default()), cx);
         truth.map_err(|error| cx.report(error)) == Ok(Some(true))
     }
 }
@@ -78,12 +74,14 @@ impl CompiledAggregate {
 
     /// Adds a row.
     pub fn add(&self, state: &mut Value, row: &[Value], cx: &mut dyn Context) -> Result<(), EvalError> {
-        with_args(&self.args, &Env::new(row), cx, |args, _| self.function.add(state, args))
+        with_args(&self.args, &Env::new(row, &Steps::default()), cx, |args, _| self.function.add(state, args))
     }
 
     /// Removes a row that was added before.
     pub fn undo(&self, state: &mut Value, row: &[Value], cx: &mut dyn Context) -> Result<(), EvalError> {
-        with_args(&self.args, &Env::new(row), cx, |args, _| self.function.undo(state, args))
+        with_args(&self.args, &Env::new(row, &Steps::default()), cx, |args, _| {
+            self.function.undo(state, args)
+        })
     }
 
     /// Adds the state of a later session.
@@ -114,7 +112,9 @@ impl CompiledTableFunction {
     /// The values for a row. A failure is reported to the context, and there are none.
     pub fn eval(&self, row: &[Value], cx: &mut dyn Context) -> Vec<Value> {
         let call = |args: Args<'_>, cx: &mut dyn Context| self.function.call(args, cx);
-        with_args(&self.args, &Env::new(row), cx, call).map_err(|error| cx.report(error)).unwrap_or_default()
+        with_args(&self.args, &Env::new(row, &Steps::default()), cx, call)
+            .map_err(|error| cx.report(error))
+            .unwrap_or_default()
     }
 }
 

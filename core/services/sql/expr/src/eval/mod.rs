@@ -2,6 +2,7 @@
 
 mod call;
 mod compiled;
+mod env;
 mod node;
 
 pub use compiled::{Compiled, CompiledAggregate, CompiledTableFunction};

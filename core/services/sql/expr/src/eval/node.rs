@@ -7,12 +7,11 @@ use klamm_schema::Value;
 use klamm_sql_syntax::{ArithmeticOp, CompareOp, LogicalOp};
 
 use super::call::{call_scalar, with_args};
+use super::env::{Env, NULL};
 use crate::context::{Context, EvalError};
 use crate::function::Scalar;
 use crate::value::arithmetic::{self, null_operand};
 use crate::value::{Conversion, Pattern, compare, distinct_keys, equals, test};
-
-pub(super) static NULL: Value = Value::Null;
 
 pub(crate) enum Node {
     Constant(Value),
@@ -76,26 +75,6 @@ pub(crate) enum Condition {
     },
 }
 
-/// The values that an expression can refer to.
-#[derive(Clone, Copy)]
-pub(super) struct Env<'a> {
-    pub(super) row: &'a [Value],
-    /// The parameters of the innermost lambda.
-    pub(super) params: &'a [&'a Value],
-    pub(super) outer: Option<&'a Self>,
-}
-
-impl<'a> Env<'a> {
-    pub(super) fn new(row: &'a [Value]) -> Self {
-        Self { row, params: &[], outer: None }
-    }
-
-    fn param(&self, up: usize, index: usize) -> &'a Value {
-        let env = (0..up).try_fold(*self, |env, _| env.outer.copied());
-        env.and_then(|env| env.params.get(index).copied()).unwrap_or(&NULL)
-    }
-}
-
 pub(super) type Evaluated<'a> = Result<Cow<'a, Value>, EvalError>;
 
 impl Node {
@@ -109,8 +88,27 @@ impl Node {
 
     #[inline]
     pub(super) fn eval<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
+        let value = self.eval_uncharged(env, cx)?;
+        if env.is_in_lambda() {
+            env.charge(&value)?;
+        }
+        Ok(value)
+    }
+
+    /// For a container of which only one part is read: it costs nothing unless it has to be built.
+    fn eval_part_of<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
         match self {
-            Self::Column(index) => Ok(Cow::Borrowed(env.row.get(*index).unwrap_or(&NULL))),
+            Self::Column(_) | Self::Constant(_) | Self::Param { .. } | Self::Field(..) | Self::Element(_) => {
+                self.eval_uncharged(env, cx)
+            }
+            _ => self.eval(env, cx),
+        }
+    }
+
+    #[inline]
+    fn eval_uncharged<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
+        match self {
+            Self::Column(index) => Ok(Cow::Borrowed(env.column(*index))),
             Self::Constant(value) => Ok(Cow::Borrowed(value)),
             _ => self.operate(env, cx),
         }
@@ -133,13 +131,13 @@ impl Node {
 
     fn operate<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
         let owned = match self {
-            Self::Column(_) | Self::Constant(_) => return self.eval(env, cx),
+            Self::Column(_) | Self::Constant(_) => return self.eval_uncharged(env, cx),
             Self::Param { up, index } => return Ok(Cow::Borrowed(env.param(*up, *index))),
             Self::Field(base, index) => {
-                return base.eval(env, cx).map(|base| part(base, |it| field(it, *index)));
+                return base.eval_part_of(env, cx).map(|base| part(base, |it| field(it, *index)));
             }
-            Self::Element(operands) => return subscript(operands, element, env, cx),
-            Self::Entry(operands) => return subscript(operands, entry, env, cx),
+            Self::Element(operands) => return subscript(operands, Self::eval_part_of, element, env, cx),
+            Self::Entry(operands) => return subscript(operands, Self::eval, entry, env, cx),
             Self::Case { branches, default } => return case(branches, default, env, cx),
             Self::OrNull(operand) => return Ok(operand.eval_or_null(env, cx)),
             Self::Negate(operand) => operand.eval(env, cx).and_then(|value| arithmetic::negate(&value)),
@@ -269,11 +267,12 @@ fn map(entries: &[(Node, Node)], env: &Env<'_>, cx: &mut dyn Context) -> Value {
 
 fn subscript<'a>(
     [base, index]: &'a [Node; 2],
+    eval_base: fn(&'a Node, &Env<'a>, &mut dyn Context) -> Evaluated<'a>,
     select: for<'v> fn(&'v Value, &Value) -> Option<&'v Value>,
     env: &Env<'a>,
     cx: &mut dyn Context,
 ) -> Evaluated<'a> {
-    let (base, index) = (base.eval(env, cx)?, index.eval(env, cx)?);
+    let (base, index) = (eval_base(base, env, cx)?, index.eval(env, cx)?);
     Ok(part(base, |base| select(base, &index)))
 }
 

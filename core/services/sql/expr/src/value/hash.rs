@@ -16,7 +16,7 @@ pub fn hash_map_order(entries: &[(Value, Value)]) -> Vec<&(Value, Value)> {
 }
 
 /// `hashCode` of the Java object for a value. For a struct it is only consistent with equality.
-pub fn java_hash(value: &Value) -> i32 {
+fn java_hash(value: &Value) -> i32 {
     match value {
         Value::Boolean(true) => 1231,
         Value::Boolean(false) => 1237,

@@ -47,14 +47,6 @@ pub fn equals(left: &Value, right: &Value) -> bool {
     }
 }
 
-/// Sets the value of a key. It takes linear time; for many entries use [`distinct_keys`].
-pub fn map_insert(entries: &mut Vec<(Value, Value)>, key: Value, value: Value) {
-    match entries.iter_mut().find(|(existing, _)| equals(existing, &key)) {
-        Some(entry) => entry.1 = value,
-        None => entries.push((key, value)),
-    }
-}
-
 /// The entries of a map: each key keeps its first position and its last value.
 pub fn distinct_keys(mut entries: Vec<(Value, Value)>) -> Vec<(Value, Value)> {
     let mut positions: Vec<_> = (0..entries.len()).collect();
