@@ -1,3 +1,58 @@
 //! `klamm sql`: the server, the shell and the test runner.
 
 #![forbid(unsafe_code)]
+
+mod serve;
+mod shell;
+
+use clap::{Args, Subcommand};
+use klamm_cli_base::context::Context;
+use klamm_cli_base::exit::Outcome;
+use klamm_cli_hosting::serve::ServeOptions;
+
+pub use serve::start;
+
+const EXAMPLES: &str = "\
+Examples:
+  klamm serve --with sql
+  klamm sql
+  klamm sql -f orders.sql
+  klamm sql -o csv -e 'SELECT * FROM totals;'";
+
+/// The commands of SQL.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Query topics with SQL, compatible with ksqlDB. Without a subcommand, this is the shell
+    #[command(after_help = EXAMPLES)]
+    Sql(SqlArguments),
+}
+
+/// The arguments of `klamm sql`.
+#[derive(Debug, Args)]
+pub struct SqlArguments {
+    #[command(subcommand)]
+    command: Option<SqlCommand>,
+    #[command(flatten)]
+    shell: shell::Options,
+}
+
+#[derive(Debug, Subcommand)]
+enum SqlCommand {
+    /// Run a SQL server for a Klamm or Apache Kafka cluster
+    #[command(after_help = serve::EXAMPLES)]
+    Serve(ServeOptions),
+}
+
+impl Command {
+    /// Runs the command.
+    ///
+    /// # Errors
+    /// The message for stderr and the exit code.
+    pub fn run(self, context: &Context) -> Outcome {
+        let Self::Sql(SqlArguments { command, shell }) = self;
+        match command {
+            None => shell::run(shell, context),
+            Some(SqlCommand::Serve(options)) => serve::run(&options, context),
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! `klamm sql serve`, and the server beside a broker.
+
+mod config;
+mod kafka;
+mod state;
+
+use klamm_cli_base::commands::serve::services::{Place, Starting};
+use klamm_cli_base::context::Context;
+use klamm_cli_base::exit::{Exit, Failure, Outcome};
+use klamm_cli_hosting::serve::{self, Product, ServeOptions};
+use klamm_host::{Builder, Host, Settings};
+use klamm_sql_server::{Config, Connect, Server};
+use klamm_streams::embedding::SharedStore;
+
+use state::StateDirectory;
+
+const PRODUCT: Product =
+    Product { name: "SQL server", variables: "KSQL_", bootstrap_key: "bootstrap.servers", port: 8088 };
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  klamm sql serve --bootstrap-server localhost:9092
+  klamm sql serve --config ksql-server.properties --check
+  KSQL_BOOTSTRAP_SERVERS=kafka:9092 klamm sql serve --config-from-env";
+
+pub(crate) fn run(options: &ServeOptions, context: &Context) -> Outcome {
+    let config::Setup { config, cluster, settings, state_directory } = config::read(options.load(PRODUCT)?)?;
+    if options.check {
+        return options.run(context, PRODUCT, Vec::new());
+    }
+    let directory = StateDirectory::claim(state_directory.as_deref(), &config)
+        .map_err(|reason| Failure::new(Exit::Failure, "cannot start the SQL server", reason))?;
+    options.run(context, PRODUCT, vec![serve::host(builder(settings, config, directory).cluster(cluster))])
+}
+
+/// Starts the service beside a broker, and beside the schema registry and Connect if they run.
+pub fn start(place: Place) -> Starting {
+    let prepare = || -> Result<Builder<Server>, String> {
+        let url =
+            |service: &str| place.services.iter().find(|(name, _)| *name == service).map(|(_, url)| url);
+        let mut config = Config::default();
+        config.thread.registry =
+            url("registry").map(|url| klamm_schema_client::Settings::new(url)).transpose()?;
+        config.connect = url("connect").map(|url| Connect { url: url.clone(), authorization: None });
+        let directory = StateDirectory::claim(None, &config)?;
+        Ok(builder(klamm_cli_hosting::settings(&place), config, directory))
+    };
+    match prepare() {
+        Ok(builder) => klamm_cli_hosting::start(&place, builder),
+        Err(reason) => Box::pin(async move { Err(reason.into()) }),
+    }
+}
+
+fn builder(settings: Settings, mut config: Config, directory: StateDirectory) -> Builder<Server> {
+    config.thread.shared_store = Some(SharedStore::new(directory.process_id()));
+    Host::builder("sql", settings, move |cx| Server::new(cx, config.clone()))
+        .stores(move |_| Ok(directory.store()))
+}
