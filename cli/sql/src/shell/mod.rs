@@ -21,7 +21,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 
 use api::Api;
-pub use options::Options;
+pub(crate) use options::Options;
 use output::Printer;
 use session::{Script, Session};
 
@@ -29,7 +29,7 @@ use session::{Script, Session};
 ///
 /// # Errors
 /// A statement of a script has failed, the options are invalid, or the server is unreachable.
-pub fn run(options: Options, context: &Context) -> Outcome {
+pub(crate) fn run(options: Options, context: &Context) -> Outcome {
     let script = match (&options.execute, &options.file) {
         (Some(statements), _) => Some(Script::typed(statements)),
         (_, Some(file)) if file != Path::new("-") => Some(Script::read(file)?),

@@ -13,7 +13,7 @@ const SERVER: &str = "Server options";
 /// The options of the shell.
 #[derive(Debug, Args)]
 #[group(id = "shell")]
-pub struct Options {
+pub(crate) struct Options {
     /// Run these statements, and exit
     #[arg(short, long, value_name = "SQL", allow_hyphen_values = true, conflicts_with = "file")]
     pub(super) execute: Option<String>,
