@@ -59,6 +59,7 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     ("ksql.functions.collect_list.limit", "", Number { min: i64::MIN }),
     ("ksql.functions.collect_set.limit", "", Number { min: i64::MIN }),
     ("ksql.query.pull.enable.standby.reads", "false", Flag),
+    ("ksql.query.pull.max.allowed.offset.lag", "", Number { min: 0 }),
     ("ksql.variable.substitution.enable", "true", Flag),
     ("ksql.streams.auto.offset.reset", "", Choice(&["earliest", "latest"])),
     (
@@ -85,7 +86,6 @@ const WITHOUT_EFFECT: &[(&str, Kind)] = &[
     ("ksql.query.pull.interpreter.enabled", Flag),
     ("ksql.query.pull.limit.clause.enabled", ALWAYS_ON),
     ("ksql.query.pull.range.scan.enabled", Flag),
-    ("ksql.query.pull.max.allowed.offset.lag", Number { min: 0 }),
     ("ksql.query.push.v2.enabled", Flag),
     ("ksql.suppress.buffer.size.bytes", Number { min: -1 }),
     ("ksql.streams.num.stream.threads", Number { min: 1 }),

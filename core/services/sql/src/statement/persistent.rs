@@ -143,6 +143,12 @@ impl Planning<'_> {
                 layout.check_schema(topic::schema_by_id(id, self.facts)?)?;
             }
         }
+        // An aggregate that has expired would later subtract rows that it has never added.
+        if sink.row_ttl_ms.is_some() && matches!(&plan.root.input, Input::Aggregate(it) if it.input.is_table)
+        {
+            let error = SqlError::new("ROW_TTL does not apply to the aggregation of a table");
+            return Err(error.with_hint("Set it on the table that is aggregated."));
+        }
         TimestampRule::of(&sink)?;
         check_writable_topic(&sink.topic)?;
         Ok(sink)

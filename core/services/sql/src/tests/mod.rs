@@ -1,6 +1,7 @@
 //! Tests of what the files in `runner/cases` cannot show: commands, plans, push and pull queries, and the processing log.
 
 mod commands;
+mod partitions;
 mod pull;
 mod running;
 
