@@ -9,7 +9,7 @@
 //! | [`Engine`] | a service that runs jobs over these parts. `klamm cluster balance` embeds it |
 //! | [`Balancer`] | the engine with the REST API and self-healing |
 //!
-//! `docs/operate/balancing.md` is the manual, and decision 0034 gives the reasons for the design.
+//! `docs/operate/balancer.md` is the manual, and decision 0034 gives the reasons for the design.
 
 #![forbid(unsafe_code)]
 

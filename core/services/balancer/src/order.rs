@@ -139,12 +139,12 @@ impl Order {
         self.check_brokers(model)?;
         self.match_topics(model, &mut request)?;
         let current =
-            model.partitions.iter().find(|partition| partition.topic == *journal).map(|it| it.replicas.len());
+            model.partitions.iter().find(|partition| partition.topic == *journal).map(Partition::brokers);
         if let Some(current) = current.filter(|_| !request.replication_factors.contains_key(journal)) {
-            let remaining = model.brokers.iter().filter(|broker| !request.drain.contains(&broker.id)).count();
-            let possible =
-                if request.scope == Scope::Cluster { journal_brokers(model, &request).len() } else { 0 };
-            request.replication_factors.insert(journal.clone(), current.max(possible).min(remaining).max(1));
+            let keeps = |id| current.contains(id) && !request.drain.contains(id);
+            let possible = model.brokers.iter().filter(|it| request.accepts(it) || keeps(&it.id)).count();
+            let wanted = current.len().max(if request.scope == Scope::Cluster { JOURNAL_FACTOR } else { 1 });
+            request.replication_factors.insert(journal.clone(), wanted.min(possible).max(1));
         }
         Ok(request)
     }

@@ -163,7 +163,9 @@ fn configure(model: &mut Model, configs: &BTreeMap<ConfigResource, Vec<ConfigEnt
     let value =
         |resource, key: &str| configs.get(&resource)?.iter().find(|it| *it.name == *key)?.value.clone();
     for broker in &mut model.brokers {
-        let list = value(broker_resource(broker.id), CORDONED).unwrap_or_default();
+        let Some(list) = value(broker_resource(broker.id), CORDONED).filter(|list| !list.is_empty()) else {
+            continue;
+        };
         for disk in &mut broker.disks {
             disk.is_cordoned = list.split(',').map(str::trim).any(|path| path == "*" || path == &*disk.path);
         }

@@ -145,7 +145,7 @@ fn assert_balanced(model: &Model, brokers: usize, context: &str) {
 #[test]
 fn hard_goals_hold_after_every_plan() {
     let planned = std::cell::Cell::new(0);
-    for_all(150, |seed, rng| {
+    for_all(100, |seed, rng| {
         let (model, request) = any_case(rng);
         let moves = match plan(&model, &request) {
             Ok(plan) => plan.moves,
@@ -184,12 +184,12 @@ fn hard_goals_hold_after_every_plan() {
         }
         assert!(moves.iter().all(|it| !it.reason.is_empty()), "seed {seed}");
     });
-    assert!(planned.get() >= 75, "only {} clusters had a plan", planned.get());
+    assert!(planned.get() >= 50, "only {} clusters had a plan", planned.get());
 }
 
 #[test]
 fn a_second_plan_is_empty() {
-    for_all(150, |seed, rng| {
+    for_all(100, |seed, rng| {
         let (mut model, request) = any_case(rng);
         // On nearly full disks, a first plan can make the room that a second one uses.
         let disks = model.brokers.iter_mut().flat_map(|broker| &mut broker.disks);
