@@ -116,7 +116,15 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("cluster remove-controller", &["klamm cluster remove-controller 1"]),
     ("cluster replace-controller", &["klamm cluster replace-controller 3"]),
     ("cluster safe-to-stop", &["klamm cluster safe-to-stop 2", "klamm cluster safe-to-stop 2 --wait 600"]),
-    ("cluster balance", &["klamm cluster balance --dry-run", "klamm cluster balance --throttle 50000000"]),
+    (
+        "cluster balance",
+        &[
+            "klamm cluster balance",
+            "klamm cluster balance --execute --throttle 50000000",
+            "klamm cluster balance --drain 4,5 --execute",
+            "klamm cluster balance --topic orders --replication-factor 3",
+        ],
+    ),
     (
         "cluster decommission",
         &["klamm cluster decommission 3 --dry-run", "klamm cluster decommission 3 --throttle 50000000"],

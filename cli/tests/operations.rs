@@ -64,9 +64,10 @@ fn brokers_are_added_and_removed() {
         cluster.expect(0, "cluster balance --dry-run").contains("6 replicas to copy")
     });
     assert_eq!(replicas(&cluster), [(1, 8), (2, 8), (3, 8), (4, 0)], "a dry run changes nothing");
-    cluster.expect(0, "cluster balance --throttle 50000000");
-    until("the replicas are even", || replicas(&cluster) == [(1, 6), (2, 6), (3, 6), (4, 6)]);
-    has(&cluster.expect(0, "cluster balance"), "nothing to reassign");
+    cluster.expect(0, "cluster balance --execute --throttle 50000000");
+    // The topic of plans has three replicas.
+    until("the replicas are even", || replicas(&cluster).iter().all(|(_, count)| (6..=7).contains(count)));
+    until("nothing is left", || cluster.expect(0, "cluster balance").contains("nothing to reassign"));
 
     // The only copy of a partition is not given up.
     cluster.expect(0, "topic create single -p 1 -r 1");
@@ -99,7 +100,7 @@ fn brokers_are_added_and_removed() {
     has(&cluster.expect(1, "cluster remove-controller 2"), "no majority (down or lagging: 3)");
     let removed = cluster.json("cluster decommission 3");
     assert_eq!((&removed["removed_voter"], &removed["unregistered"]), (&json!(true), &json!(true)));
-    until("broker 3 is gone", || replicas(&cluster) == [(1, 9), (2, 9), (4, 9)]);
+    until("broker 3 is gone", || replicas(&cluster) == [(1, 10), (2, 10), (4, 10)]);
     let status = cluster.json("cluster status");
     assert_eq!(
         (status["quorum"]["voters"].as_array().map(Vec::len), &status["under_replicated"]),

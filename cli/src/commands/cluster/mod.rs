@@ -67,8 +67,8 @@ enum Action {
     Elect(Elect),
     /// Reassigns partitions to other brokers
     Reassign(Reassign),
-    /// Spreads the replicas and preferred leaders of all topics evenly over brokers and racks
-    Balance(Balance),
+    /// Plans moves that even out the load, fill or drain brokers, or change a replication factor; --execute runs them
+    Balance(Box<Balance>),
     /// Moves replicas to another log directory of their broker
     Move(Move),
     /// Shows or changes the cluster's feature levels
@@ -131,7 +131,7 @@ impl Cluster {
                 let patience = Duration::from_millis(self.cluster.timeout_ms().into());
                 replace.run(context, &mut AdminSession::open(&self.cluster)?, patience)
             }
-            Action::Balance(balance) => balance.run(context, &mut AdminSession::open(&self.cluster)?),
+            Action::Balance(balance) => balance.run(context, &self.cluster),
             Action::Decommission(node) => node.run(context, &mut AdminSession::open(&self.cluster)?),
             Action::Unregister(broker) => broker.run(context, &mut AdminSession::open(&self.cluster)?),
         }

@@ -42,7 +42,7 @@ impl Risk {
                 ("unclean.leader.election.enable=true", "A leader change can lose acknowledged records")
             }
             Self::SingleRack => {
-                ("All replicas of a partition are in one rack", "Run `klamm cluster balance`")
+                ("All replicas of a partition are in one rack", "Run `klamm cluster balance --execute`")
             }
         };
         let names = state::shortened(topics.iter().map(ToString::to_string).collect());
