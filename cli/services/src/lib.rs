@@ -26,6 +26,8 @@ pub const SERVICES: &[Entry] = &[
     Entry::new("rest", 8082, rest::start),
     #[cfg(feature = "connect")]
     Entry::new("connect", 8083, connect::start),
+    #[cfg(feature = "sql")]
+    Entry::new("sql", 8088, klamm_cli_sql::start),
 ];
 
 /// Declares the services and the registry client of this binary to `klamm-cli-base`.
@@ -72,4 +74,6 @@ commands! {
     "rest" => Rest(rest),
     "connect" => Connect(connect),
     "connect" => Mirror(mirror),
+    "sql" => Sql(klamm_cli_sql),
+    "operator" => Operator(klamm_cli_operator),
 }

@@ -52,5 +52,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(klamm_streams_sim::Streams),
         #[cfg(feature = "connect")]
         Arc::new(objects::Objects),
+        #[cfg(feature = "operator")]
+        Arc::new(klamm_operator_sim::OperatorWorkload),
     ]
 }
