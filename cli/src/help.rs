@@ -13,7 +13,8 @@ const TEMPLATE: &str = "\
 {all-args}{after-help}";
 
 /// The commands of `klamm-cli-services`, other than the tools of Kafka and Confluent.
-const SERVICES: [&str; 9] = ["balancer", "connect", "console", "mirror", "operator", "registry", "rest", "schema", "sql"];
+const SERVICES: [&str; 9] =
+    ["balancer", "connect", "console", "mirror", "operator", "registry", "rest", "schema", "sql"];
 
 /// What people type, by command.
 const EXAMPLES: &[(&str, &[&str])] = &[

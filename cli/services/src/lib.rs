@@ -28,6 +28,8 @@ pub const SERVICES: &[Entry] = &[
     Entry::new("connect", 8083, connect::start),
     #[cfg(feature = "sql")]
     Entry::new("sql", 8088, klamm_cli_sql::start),
+    #[cfg(feature = "balancer")]
+    Entry::new("balancer", 9090, klamm_cli_balancer::start),
 ];
 
 /// Declares the services and the registry client of this binary to `klamm-cli-base`.
@@ -75,5 +77,6 @@ commands! {
     "connect" => Connect(connect),
     "connect" => Mirror(mirror),
     "sql" => Sql(klamm_cli_sql),
+    "balancer" => Balancer(klamm_cli_balancer),
     "operator" => Operator(klamm_cli_operator),
 }

@@ -1,6 +1,5 @@
 //! `klamm cluster`.
 
-mod balance;
 mod control;
 mod decommission;
 mod directories;
@@ -28,11 +27,11 @@ use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::Outcome;
 use crate::logging::say;
-use balance::Balance;
 use control::Local;
 use decommission::{Decommission, Unregister};
 use directories::Move;
 use features::Features;
+use klamm_cli_balancer::Balance;
 use partitions::{Elect, Reassign};
 use replace_controller::ReplaceController;
 use safe_to_stop::SafeToStop;
