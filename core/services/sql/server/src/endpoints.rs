@@ -12,7 +12,7 @@ use klamm_streams_runtime::{Query, QueryRouter};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::error::{Code, Step, fail, settled};
+use crate::error::{Code, Error, Step, fail, settled};
 use crate::job::Io;
 use crate::kafka::Operation;
 use crate::log::{Append, Change, Done};
@@ -143,9 +143,7 @@ impl Endpoint {
             Some(append) => append,
             None => self.append.insert(Append::start(io, TERMINATE_ID.into(), Change::Terminate)?),
         };
-        let Some(done) = append.outcome(io)? else {
-            return fail(Code::TERMINATED, "the cluster has been terminated");
-        };
+        let done = append.outcome(io)?.ok_or_else(Error::terminated)?;
         io.until(io.node.log.state.retired.is_empty())?;
         let catalog = &io.node.log.state.catalog;
         let sinks = catalog.sources().filter(|source| !source.derived_from.is_empty());

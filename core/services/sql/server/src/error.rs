@@ -56,6 +56,10 @@ impl Error {
             .because("the request has timed out, because Kafka or another service has not responded")
     }
 
+    pub(crate) fn terminated() -> Self {
+        Code::TERMINATED.because("the cluster has been terminated")
+    }
+
     pub(crate) fn status(&self) -> StatusCode {
         StatusCode::from_u16((self.code.0 / 100) as u16).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
     }

@@ -68,7 +68,7 @@ impl Housekeeping {
     /// An unavailable cluster is waited for. Any other error at the start stops the server.
     pub(crate) fn on_failure(&mut self, io: &mut Io<'_, '_>, error: &Error) {
         match self.stage {
-            Stage::Preparing | Stage::Loading if error.code != Code::NOT_READY => {
+            Stage::Preparing | Stage::Loading | Stage::Declaring(_) if error.code != Code::NOT_READY => {
                 return io.cx.fail(&error.message);
             }
             Stage::Declaring(_) => self.stage = Stage::Loading,

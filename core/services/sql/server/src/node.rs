@@ -76,15 +76,17 @@ impl Node {
         }
     }
 
-    /// Fails if no statement or query can run.
+    /// Fails if no request can begin.
     pub(crate) fn check_serving(&self) -> Result<(), Error> {
-        match (self.is_ready, self.log.state.is_terminated) {
-            (false, _) => {
-                Err(Code::NOT_READY.because("the server is not ready: it is reading its command topic"))
-            }
-            (_, true) => Err(Code::TERMINATED.because("the cluster has been terminated")),
-            _ => Ok(()),
+        if !self.is_ready {
+            return Err(Code::NOT_READY.because("the server is not ready: it is reading its command topic"));
         }
+        self.check_alive()
+    }
+
+    /// Fails after `/ksql/terminate`.
+    pub(crate) fn check_alive(&self) -> Result<(), Error> {
+        if self.log.state.is_terminated { Err(Error::terminated()) } else { Ok(()) }
     }
 
     /// Fails a job that would delay the shutdown.
@@ -92,7 +94,7 @@ impl Node {
         if self.is_draining {
             return Err(Code::NOT_READY.because("the server is shutting down; try another one"));
         }
-        self.check_serving()
+        self.check_alive()
     }
 
     pub(crate) fn end_turn(&mut self, job: ExchangeId) {

@@ -173,7 +173,7 @@ impl Push {
             }
         }
         self.print_waiting(io, rows)?;
-        if self.can_work(rows) && self.remaining > 0 {
+        if self.can_work(rows) {
             self.work(io, rows)?;
             self.print_waiting(io, rows)?;
         }

@@ -76,7 +76,7 @@ pub(super) fn execute(
             io.node.end_turn(io.waits.id);
             return execution.complete(io).map(|()| command_status(&id(statement), &done));
         }
-        io.node.check_serving()?;
+        io.node.check_alive()?;
         io.waits.forget();
         *progress = Progress::None;
     }

@@ -156,7 +156,7 @@ fn execute(
     (text, statement): (&str, &Statement),
     progress: &mut Progress,
 ) -> Step<Option<Value>> {
-    io.node.check_serving()?;
+    io.node.check_alive()?;
     let (kind, fields) = match statement {
         Statement::Query(_) | Statement::Print(_) => {
             return fail(Code::QUERY_ENDPOINT, "send SELECT and PRINT to /query-stream or /query");
@@ -239,8 +239,5 @@ fn alter_system(io: &mut Io<'_, '_>, name: &str, value: &str, progress: &mut Pro
         *progress = Progress::Setting(Append::start(io, ID.into(), change)?);
         return alter_system(io, name, value, progress);
     };
-    match append.outcome(io)? {
-        Some(done) => Ok(("currentStatus", command_status(ID, &done))),
-        None => fail(Code::TERMINATED, "the cluster has been terminated"),
-    }
+    Ok(("currentStatus", command_status(ID, &append.outcome(io)?.ok_or_else(Error::terminated)?)))
 }
