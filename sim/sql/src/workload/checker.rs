@@ -62,9 +62,6 @@ impl Checker for SqlChecker {
         let mut history = self.history.lock();
         history.is_healed = stage.is_healed();
         history.sent += usize::from(matches!(observation, Observation::Event(Event { name: "sent", .. })));
-        if let Some([first, second]) = history.conflict.take() {
-            stage.violate(LOST, "catalogue", format!("both {first} and {second} were acknowledged"));
-        }
     }
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {

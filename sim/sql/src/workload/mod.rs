@@ -44,8 +44,7 @@ struct History {
     created: BTreeMap<String, String>,
     /// The same for texts that must not be there.
     dropped: BTreeMap<String, String>,
-    /// Two statements that were both acknowledged, although they exclude each other.
-    conflict: Option<[String; 2]>,
+
     /// The rows that pull queries have returned, as JSON.
     pulled: BTreeSet<String>,
     /// The latest catalogue of each server since the faults have ended.

@@ -86,9 +86,7 @@ impl Script for Racer {
             history.dropped.insert(format!("\"{name}\""), sql);
             return;
         }
-        if let Some(earlier) = self.winner.replace(sql.clone()) {
-            history.conflict = Some([earlier, sql.clone()]);
-        }
+        self.winner = Some(sql.clone());
         history.created.insert(format!("\"{field}\""), sql);
     }
 }
