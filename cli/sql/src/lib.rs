@@ -4,6 +4,7 @@
 
 mod serve;
 mod shell;
+mod test;
 
 use clap::{Args, Subcommand};
 use klamm_cli_base::context::Context;
@@ -41,6 +42,9 @@ enum SqlCommand {
     /// Run a SQL server for a Klamm or Apache Kafka cluster
     #[command(after_help = serve::EXAMPLES)]
     Serve(ServeOptions),
+    /// Run statements against files of input and expected output records, without a broker
+    #[command(after_help = test::EXAMPLES)]
+    Test(test::TestOptions),
 }
 
 impl Command {
@@ -53,6 +57,7 @@ impl Command {
         match command {
             None => shell::run(shell, context),
             Some(SqlCommand::Serve(options)) => serve::run(&options, context),
+            Some(SqlCommand::Test(options)) => options.run(),
         }
     }
 }
