@@ -1,0 +1,187 @@
+//! Judges the balancers by their requests, by the brokers' disks, and by the controller's metadata.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use klamm_common::types::BrokerId;
+use klamm_core::image::MetadataImage;
+use klamm_service::{DEFAULT_CLUSTER, Event, Str};
+use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, committed_records};
+use klamm_wire::messages::{Request, Response};
+
+use crate::TOPIC;
+use crate::driver::LATE_TOPIC;
+
+const LOST: CheckCode =
+    CheckCode::new("MISSING", "an acknowledged record is missing after partitions have moved");
+const GOAL: CheckCode = CheckCode::new("GOAL", "a hard goal does not hold after the last plan");
+const THROTTLE: CheckCode =
+    CheckCode::new("THROTTLE", "a throttle of the balancer is left after its plans have ended");
+const FOREIGN: CheckCode =
+    CheckCode::new("FOREIGN", "the balancer changed or removed a throttle of another client");
+const EXECUTOR: CheckCode =
+    CheckCode::new("EXECUTOR", "an executor changed the cluster after another had claimed the plan");
+const CORDON: CheckCode =
+    CheckCode::new("CORDON", "a drained broker is not cordoned, or a cordoned one got a new partition");
+pub(crate) const CHECKS: [CheckCode; 6] = [LOST, GOAL, THROTTLE, FOREIGN, EXECUTOR, CORDON];
+
+/// The operations of IncrementalAlterConfigs that add a setting.
+const SET_OR_APPEND: [i8; 2] = [0, 2];
+
+#[derive(Debug)]
+pub(crate) struct BalanceChecker {
+    drained: Option<BrokerId>,
+    acknowledged: BTreeSet<u64>,
+    /// The highest epoch that was claimed, and by whom.
+    executor: Option<(i64, Origin)>,
+    /// For each resource, the requests that add a setting and are not confirmed.
+    unconfirmed: BTreeMap<Str, usize>,
+    /// Resources that had such a request when a plan ended. Kafka cannot fence it, so it may take effect after the cleanup.
+    waived: BTreeSet<Str>,
+    /// The brokers that were cordoned when the last topic was first requested.
+    cordoned: Option<BTreeSet<BrokerId>>,
+}
+
+impl BalanceChecker {
+    pub(crate) fn new(drained: Option<BrokerId>) -> Self {
+        let (acknowledged, unconfirmed, waived) = Default::default();
+        Self { drained, acknowledged, executor: None, unconfirmed, waived, cordoned: None }
+    }
+
+    fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
+        let (resource, setting) =
+            (event.text("resource").unwrap_or_default(), event.text("setting").unwrap_or_default());
+        match event.name {
+            "acknowledged" => self.acknowledged.extend(event.integer("number").map(i64::cast_unsigned)),
+            "executing a plan" => {
+                self.executor =
+                    self.executor.take().max(event.integer("epoch").map(|it| (it, origin.clone())))
+            }
+            "finishing a plan" => self
+                .waived
+                .extend(self.unconfirmed.iter().filter(|(_, count)| **count > 0).map(|(it, _)| it.clone())),
+            "creates a topic" if self.cordoned.is_none() => {
+                self.cordoned = stage.newest_image(0).map(cordoned)
+            }
+            "a throttle is missing" => {
+                stage.violate(FOREIGN, resource, format!("the administrator's {setting} is gone"))
+            }
+            "a throttle is left" if !self.waived.contains(resource) => {
+                stage.violate(THROTTLE, resource, format!("{setting} is still set"));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_request(&mut self, stage: &mut Stage, origin: &Origin, request: &Request) {
+        let changes = matches!(
+            request,
+            Request::AlterPartitionReassignments(_)
+                | Request::IncrementalAlterConfigs(_)
+                | Request::AlterReplicaLogDirs(_)
+                | Request::ElectLeaders(_)
+        );
+        if let Some((epoch, owner)) = self.executor.as_ref().filter(|(_, owner)| changes && owner != origin) {
+            stage.violate(
+                EXECUTOR,
+                origin,
+                format!("it changes the cluster although {owner} has claimed epoch {epoch}"),
+            );
+        }
+        added(request).for_each(|resource| *self.unconfirmed.entry(resource).or_default() += 1);
+    }
+
+    fn check_placement(&self, image: &MetadataImage) -> Result<(), (CheckCode, String)> {
+        let cordoned = cordoned(image);
+        if let Some(drained) = self.drained.filter(|id| !cordoned.contains(id)) {
+            return Err((CORDON, format!("broker {drained} was drained and is not cordoned")));
+        }
+        let partitions = |name| image.topic(name).into_iter().flat_map(|topic| &topic.partitions);
+        let was_cordoned = |id: &&BrokerId| {
+            cordoned.contains(id) && self.cordoned.as_ref().is_some_and(|it| it.contains(id))
+        };
+        if let Some(id) = partitions(LATE_TOPIC).flat_map(|(_, state)| &state.replicas).find(was_cordoned) {
+            return Err((
+                CORDON,
+                format!("a partition of {LATE_TOPIC} was placed on the cordoned broker {id}"),
+            ));
+        }
+        let rack = |id: &BrokerId| image.brokers.get(id).and_then(|broker| broker.rack.clone());
+        let usable: BTreeSet<_> =
+            image.brokers.keys().filter(|id| !cordoned.contains(id)).map(rack).collect();
+        for (index, state) in partitions(TOPIC) {
+            let (replicas, racks) =
+                (&state.replicas, state.replicas.iter().map(rack).collect::<BTreeSet<_>>().len());
+            if let Some(drained) = self.drained.filter(|id| replicas.contains(id)) {
+                return Err((
+                    GOAL,
+                    format!("{TOPIC}-{index} is still on the drained broker {drained}: {replicas:?}"),
+                ));
+            }
+            if racks < replicas.len().min(usable.len()) {
+                return Err((
+                    GOAL,
+                    format!("{TOPIC}-{index} uses {racks} of {} racks: {replicas:?}", usable.len()),
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Checker for BalanceChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        let is_balancer = origin.process.starts_with("balancer");
+        match observation {
+            Observation::Event(event) => self.on_event(stage, origin, event),
+            Observation::Request(request) if is_balancer => self.on_request(stage, origin, request),
+            Observation::Response {
+                request, response: Response::IncrementalAlterConfigs(response), ..
+            } if is_balancer && response.responses.iter().all(|result| !result.error_code.is_error()) => {
+                added(request).for_each(|resource| *self.unconfirmed.entry(resource).or_insert(1) -= 1);
+            }
+            _ => {}
+        }
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        committed_records(stage, DEFAULT_CLUSTER, TOPIC)
+            .is_none()
+            .then(|| format!("{TOPIC} has no complete copy"))
+    }
+
+    fn check(&mut self, stage: &mut Stage) {
+        let records = committed_records(stage, DEFAULT_CLUSTER, TOPIC).expect("the run has finished");
+        let numbers: BTreeSet<_> = records.iter().filter_map(|record| record.number()).collect();
+        if let Some(number) = self.acknowledged.difference(&numbers).next() {
+            return stage.violate(
+                LOST,
+                TOPIC,
+                format!("record {number} was acknowledged and is not in the log"),
+            );
+        }
+        if let Err((check, sentence)) =
+            self.check_placement(stage.newest_image(0).expect("the faults have ended"))
+        {
+            stage.violate(check, "cluster", sentence);
+        }
+    }
+}
+
+/// The resources to which a request adds a setting.
+fn added(request: &Request) -> impl Iterator<Item = Str> {
+    let resources =
+        if let Request::IncrementalAlterConfigs(request) = request { &request.resources[..] } else { &[] };
+    let adding = resources
+        .iter()
+        .filter(|it| it.configs.iter().any(|it| SET_OR_APPEND.contains(&it.config_operation)));
+    adding.map(|resource| resource.resource_name.clone())
+}
+
+/// The brokers whose log directories are all cordoned.
+fn cordoned(image: &MetadataImage) -> BTreeSet<BrokerId> {
+    let all = image.brokers.values().filter(|broker| {
+        let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+        !cordoned.is_empty() && broker.log_dirs.iter().all(|directory| cordoned.contains(directory))
+    });
+    all.map(|broker| broker.id).collect()
+}
