@@ -52,6 +52,8 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(klamm_streams_sim::Streams),
         #[cfg(feature = "connect")]
         Arc::new(objects::Objects),
+        #[cfg(feature = "sql")]
+        Arc::new(klamm_sql_sim::Sql),
         #[cfg(feature = "balancer")]
         Arc::new(klamm_balancer_sim::Balancing),
         #[cfg(feature = "operator")]
