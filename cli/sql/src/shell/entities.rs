@@ -45,8 +45,13 @@ const SOURCE_DETAILS: &[Column] = &[
     ("Window", "windowType"),
     ("Timestamp", "timestamp"),
 ];
-const EXTENDED_DETAILS: &[Column] =
-    &[("Partitions", "partitions"), ("Replicas", "replication"), ("Statement", "statement")];
+const EXTENDED_DETAILS: &[Column] = &[
+    ("Partitions", "partitions"),
+    ("Replicas", "replication"),
+    ("Statistics", "statistics"),
+    ("Errors", "errorStats"),
+    ("Statement", "statement"),
+];
 const QUERY_DETAILS: &[Column] = &[
     ("ID", "id"),
     ("State", "state"),
@@ -69,6 +74,9 @@ pub(super) fn print(printer: Printer, entity: &Value) {
     match kind {
         "currentStatus" => printer.message(&text(&entity["commandStatus"]["message"])),
         "warning_entity" => printer.message(&text(&entity["message"])),
+        // The rest of the entity is the configuration, with its credentials.
+        "connector_info" => printer.message(&format!("Created connector {}", text(&entity["info"]["name"]))),
+        "drop_connector" => printer.message(&format!("Dropped connector {}", text(&entity["connectorName"]))),
         "kafka_topics" | "kafka_topics_extended" => topics(printer, &entity["topics"]),
         "type_list" => types(printer, &entity["types"]),
         "sourceDescription" => source(printer, &entity["sourceDescription"]),
@@ -135,6 +143,21 @@ fn source(printer: Printer, source: &Value) {
             items(&source[field]).map(|query| format!("{} ({})", text(&query["id"]), text(&query["state"])));
         section(printer, title, &queries.filter(|_| is_extended).collect::<Vec<_>>().join("\n"));
     }
+    section(
+        printer,
+        "Consumer lag",
+        &items(&source["queryOffsetSummaries"]).flat_map(lags).collect::<Vec<_>>().join("\n"),
+    );
+}
+
+/// A line for each topic that a consumer group reads.
+fn lags(group: &Value) -> impl Iterator<Item = String> {
+    let offset = |partition: &Value, field: &str| i128::from(partition[field].as_i64().unwrap_or_default());
+    items(&group["topicSummaries"]).map(move |topic| {
+        let lag = items(&topic["offsets"])
+            .map(|it| (offset(it, "logEndOffset") - offset(it, "consumerOffset")).max(0));
+        format!("{}: {} (group {})", text(&topic["kafkaTopic"]), lag.sum::<i128>(), text(&group["groupId"]))
+    })
 }
 
 fn query(printer: Printer, query: &Value) {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Arg, ArgMatches, Args, FromArgMatches};
 use klamm_cli_base::context::{GENERAL, Output};
+use klamm_cli_base::exit::{Exit, Failure, Outcome};
 
 use super::output::Format;
 
@@ -34,6 +35,18 @@ pub(crate) struct Options {
     pub(super) timeout: u32,
     #[command(flatten)]
     pub(super) format: FormatOption,
+}
+
+impl Options {
+    /// Refuses the options of the shell in front of a subcommand, which would ignore them.
+    pub(crate) fn check_unused(&self) -> Outcome {
+        let has_input = self.execute.is_some() || self.file.is_some() || !self.define.is_empty();
+        if has_input || self.url.is_some() || self.command_config.is_some() || self.format.0 == Format::Csv {
+            let why = "-e, -f, -d, --url, --command-config and -o csv are options of the shell";
+            return Err(Failure::new(Exit::Usage, "cannot run the subcommand", why).next("leave them out"));
+        }
+        Ok(())
+    }
 }
 
 fn definition(text: &str) -> Result<(String, String), &'static str> {
