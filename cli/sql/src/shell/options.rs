@@ -41,8 +41,8 @@ impl Options {
     /// Refuses the options of the shell in front of a subcommand, which would ignore them.
     pub(crate) fn check_unused(&self) -> Outcome {
         let has_input = self.execute.is_some() || self.file.is_some() || !self.define.is_empty();
-        if has_input || self.url.is_some() || self.command_config.is_some() || self.format.0 == Format::Csv {
-            let why = "-e, -f, -d, --url, --command-config and -o csv are options of the shell";
+        if has_input || self.url.is_some() || self.command_config.is_some() {
+            let why = "-e, -f, -d, --url and --command-config are options of the shell";
             return Err(Failure::new(Exit::Usage, "cannot run the subcommand", why).next("leave them out"));
         }
         Ok(())
