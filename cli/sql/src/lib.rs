@@ -54,6 +54,9 @@ impl Command {
     /// The message for stderr and the exit code.
     pub fn run(self, context: &Context) -> Outcome {
         let Self::Sql(SqlArguments { command, shell }) = self;
+        if command.is_some() {
+            shell.check_unused()?;
+        }
         match command {
             None => shell::run(shell, context),
             Some(SqlCommand::Serve(options)) => serve::run(&options, context),
