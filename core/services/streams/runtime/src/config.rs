@@ -56,6 +56,9 @@ pub struct ThreadConfig {
     pub registry: Option<klamm_schema_client::Settings>,
     /// For tests without a registry: each of those serdes then reads and writes with its own schema.
     pub mock_registry: bool,
+    /// The wait after the first heartbeat. It grows by half each time, up to the group's interval. A new application gets its
+    /// tasks only with a heartbeat after its internal topics exist, so a short wait starts it sooner.
+    pub first_heartbeat_ms: Option<u32>,
     /// How long the coordinator waits for this thread to release tasks.
     pub rebalance_timeout_ms: u32,
     /// How long the commit before that may take. It must be below the rebalance timeout.
@@ -130,6 +133,7 @@ impl ThreadConfig {
             endpoint: None,
             registry: None,
             mock_registry: false,
+            first_heartbeat_ms: None,
             rebalance_timeout_ms: 300_000,
             revocation_timeout_ms: 240_000,
             checkpoint_interval_ms: 10_000,

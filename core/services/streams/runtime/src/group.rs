@@ -44,6 +44,7 @@ pub(crate) fn join<C>(cx: &mut Cx<'_, C>, shared: &Shared) -> Result<Client<Memb
         Member::new(
             member,
             !config.has_flaw(Flaw::UnstableOffsets),
+            config.first_heartbeat_ms,
             Rng::new(hash("high") << 32 | hash("low")),
         )
     });

@@ -44,6 +44,8 @@ pub(crate) struct Member {
     group_id: Str,
     client_id: Str,
     requires_stable: bool,
+    /// The longest wait for the next heartbeat.
+    heartbeat_ms_max: i32,
     /// The connection of the last accepted heartbeat, while it is up.
     coordinator: Option<NodeRef>,
     wanted: BTreeMap<Ticket, Vec<TopicPartition>>,
@@ -61,12 +63,21 @@ struct InFlight {
 
 impl Member {
     /// `rng` decides the member id.
-    pub(crate) fn new(config: StreamsConfig, requires_stable: bool, rng: Rng) -> Self {
+    pub(crate) fn new(
+        config: StreamsConfig,
+        requires_stable: bool,
+        first_heartbeat_ms: Option<u32>,
+        rng: Rng,
+    ) -> Self {
         Self {
             group_id: config.group_id.clone(),
             client_id: config.cluster.client_id.clone(),
             member: StreamsMember::new(config, rng),
             requires_stable,
+            heartbeat_ms_max: first_heartbeat_ms
+                .and_then(|ms| i32::try_from(ms).ok())
+                .unwrap_or(i32::MAX)
+                .max(2),
             coordinator: None,
             wanted: BTreeMap::new(),
             in_flight: None,
@@ -79,11 +90,13 @@ impl Member {
         &self.member
     }
 
-    fn forward(&mut self, now: Now, input: ClientInput<StreamsCommand>, fx: &mut Effects) {
-        match &input {
+    fn forward(&mut self, now: Now, mut input: ClientInput<StreamsCommand>, fx: &mut Effects) {
+        match &mut input {
             ClientInput::Disconnected(node) => self.on_closed(node),
             ClientInput::Response(node, _, Response::StreamsGroupHeartbeat(response)) => {
                 self.coordinator = (response.error_code == ErrorCode::NONE).then(|| node.clone());
+                response.heartbeat_interval_ms = response.heartbeat_interval_ms.min(self.heartbeat_ms_max);
+                self.heartbeat_ms_max = self.heartbeat_ms_max.saturating_add(self.heartbeat_ms_max / 2);
             }
             _ => {}
         }
