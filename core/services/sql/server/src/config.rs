@@ -95,6 +95,7 @@ impl Default for Config {
         let mut thread = ThreadConfig::new("query");
         // Half of the host's time for a shutdown is left for this.
         thread.close_timeout_ms = 4_000;
+        thread.first_heartbeat_ms = Some(50);
         thread.allow_orphaned_state = true;
         Self {
             service_id: "default_".into(),

@@ -123,7 +123,7 @@ impl Queries {
 
     /// The next entry for the processing log.
     pub(crate) fn take_log_entry(&mut self) -> Option<Vec<u8>> {
-        self.runners.values_mut().find_map(|runner| runner.unlogged.take())
+        self.runners.values_mut().find_map(|runner| runner.unlogged.pop())
     }
 
     /// Empties a store that is corrupt. All state is then restored from the changelogs.

@@ -15,6 +15,8 @@ use crate::log::Start;
 
 /// A query that has run this long has recovered: its next failure is retried soon.
 const RECOVERY_MS: i64 = 60_000;
+/// The start of a thread's error when a broker has rejected a record.
+const WRITE_FAILURE: &str = "cannot write to the topic";
 
 #[derive(Clone, Debug)]
 pub(super) struct Runner {
@@ -24,8 +26,8 @@ pub(super) struct Runner {
     pub(super) thread: Option<StreamThread>,
     /// It has been terminated, or the server stops.
     pub(super) is_ending: bool,
-    /// The entry about its last failure, until it is sent to the processing log.
-    pub(super) unlogged: Option<Vec<u8>>,
+    /// The entries about its last failure, until they are sent to the processing log.
+    pub(super) unlogged: Vec<Vec<u8>>,
     starts: Vec<Start>,
     /// Whether it existed before this server started.
     is_restored: bool,
@@ -55,7 +57,7 @@ impl Runner {
             query,
             thread: None,
             is_ending: false,
-            unlogged: None,
+            unlogged: Vec::new(),
             starts,
             is_restored,
             started_at: Timestamp::default(),
@@ -194,7 +196,10 @@ impl Runner {
             error_message: reason.into(),
             kind: "UNKNOWN".into(),
         });
-        self.unlogged = Some(ProcessingLog::query_error(&self.query.id, reason, cx.now.wall_ms));
+        self.unlogged.push(ProcessingLog::query_error(&self.query.id, reason, cx.now.wall_ms));
+        if reason.starts_with(WRITE_FAILURE) {
+            self.unlogged.push(ProcessingLog::production_error(&self.query.id, reason, cx.now.wall_ms));
+        }
         let event = Event::warn("query failed").with("query", self.query.id.clone());
         cx.observe(event.with("reason", reason.to_owned()).with("retry_ms", wait_ms));
     }
