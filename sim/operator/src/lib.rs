@@ -20,8 +20,10 @@ mod store;
 mod user;
 
 use klamm_balancer::Balancer;
+use klamm_core::config::Config;
 use klamm_operator::Flaw;
 use klamm_service::DEFAULT_CLUSTER;
+use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
 use klamm_sim_host::{
     Bug, CheckCode, Cluster, Draw, External, Process, Source, Stage, Topic, Workload, host,
@@ -35,7 +37,7 @@ use store::{Shared, Store};
 /// The topic with the load.
 const ORDERS: &str = "orders";
 /// How long the user, the faults of the API server and the crashes after writes go on after the other faults.
-const CHANGES_MS: u64 = 8_000;
+const CHANGES_MS: u64 = 6_000;
 
 const STOP: CheckCode = CheckCode::new(
     "STOP",
@@ -89,6 +91,11 @@ impl Workload for OperatorWorkload {
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
         vec![Cluster::new(DEFAULT_CLUSTER).elastic().topic(Topic::new(ORDERS, draw.partitions(2, 4)))]
+    }
+
+    fn configure(&self, _: &mut Stream, config: &mut Config) {
+        // The balancer tells log directories apart by their names.
+        config.log_dir_names = (0..config.log_dirs).map(|index| format!("/data-{index}").into()).collect();
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

@@ -60,7 +60,7 @@ impl Hosted {
         (config.lease, config.identity, config.flaw) =
             (Some((NAMESPACE.into(), "operator".into())), name.into(), flaw);
         let timing = &mut config.timing;
-        (timing.poll_ms, timing.resync_ms, timing.watch_ms) = (300, 6_000, 3_000);
+        (timing.poll_ms, timing.resync_ms, timing.watch_ms) = (500, 8_000, 4_000);
         (timing.request_ms, timing.lease_ms, timing.check_ms) = (2_000, LEASE_MS, 4_000);
         Self { operator: Operator::new(cx, config), fatal: BTreeSet::new(), calm_at }
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use klamm_client::ClusterConfig;
 use klamm_client::admin::{Admin, AdminCall, AdminCommand, AdminOutcome, AdminReply, CallId};
 use klamm_service::{Client, ClusterProperties, Cx, Definition, Input, Secret, Timestamp, earliest};
 
@@ -11,6 +12,8 @@ use crate::kubernetes::Key;
 
 /// A client without calls is closed after this time, so that it does not look for a deleted cluster forever.
 const IDLE_MS: i64 = 30_000;
+/// A call for all brokers goes to those in the client's metadata, which must soon include one that has restarted.
+const METADATA_AGE_MS: u32 = 1_000;
 
 pub(crate) type Finished = Vec<(CallId, Result<AdminReply, String>)>;
 
@@ -112,8 +115,13 @@ impl Connection {
     ) {
         match self.definition.result(input) {
             Some(Ok(cluster)) => {
-                self.client =
-                    Some(Client::open_in(cx, &cluster, |config, rng| Admin::new(config, timeout_ms, rng)));
+                self.client = Some(Client::open_in(cx, &cluster, |config, rng| {
+                    Admin::new(
+                        ClusterConfig { metadata_max_age_ms: METADATA_AGE_MS, ..config },
+                        timeout_ms,
+                        rng,
+                    )
+                }));
                 self.flush(cx);
             }
             Some(Err(error)) => {

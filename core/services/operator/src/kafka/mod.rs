@@ -64,10 +64,8 @@ pub(crate) fn reconcile(pass: &mut Pass, kafka: &Object) -> Flow<Outcome> {
 fn read(pass: &Pass, owner: &Owner) -> Flow {
     for kind in [Kind::Pod, Kind::ConfigMap, Kind::Secret, Kind::PersistentVolumeClaim, Kind::Service] {
         let is_foreign = |it: &Object| {
-            let has_owner = !it["metadata"]["ownerReferences"].items().is_empty();
-            has_owner
-                && !owner.owns(it)
-                && (kind != Kind::Pod || it.label("strimzi.io/name") == owner.name("kafka"))
+            let owners = it["metadata"]["ownerReferences"].items();
+            owners.iter().any(|it| it["kind"] == "Kafka" || it["kind"] == "StrimziPodSet") && !owner.owns(it)
         };
         if let Some(object) = owner.list(pass, kind)?.into_iter().find(is_foreign) {
             return wait(

@@ -239,5 +239,9 @@ fn clean_up(pass: &mut Pass, cluster: &Cluster, access: &Access, node: &Node) ->
     for kind in [Kind::ConfigMap, Kind::Secret] {
         pass.known(&owner.key(kind, name)).map_or(Ok(()), |object| pass.delete(&object))?;
     }
-    cluster.conclude(pass, DOWN, format!("Removed {name}."), |state| _ = state.nodes.remove(&id))
+    cluster.conclude(pass, DOWN, format!("Removed {name}."), |state| {
+        state.nodes.remove(&id);
+        // A KafkaRebalance may have cordoned it, and that setting outlasts the broker.
+        state.cordoned.insert(id);
+    })
 }
