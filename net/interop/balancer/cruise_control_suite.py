@@ -87,7 +87,7 @@ def cruise_control_client():
             true(done.returncode == 0 and expected in done.stdout, f"cccli {command}: {done.stdout[-500:]} {done.stderr[-500:]}")
         cluster.fill("orders", 6, 1, 5)
         for command, expected in (
-            ("state", "NO_TASK_IN_PROGRESS"), ("load", "DiskMB"), ("partition_load", "orders"), ("proposals --verbose", "goalSummary"),
+            ("state", "NO_TASK_IN_PROGRESS"), ("load", "DiskMB"), ("partition_load", "orders"), ("proposals --verbose true", "goalSummary"),
             ("kafka_cluster_state", "ReplicaCountByBrokerId"), ("rebalance --dry-run", "numReplicaMovements"),
             ("demote_broker 2 --dry-run", "summary"), ("fix_offline_replicas --dry-run", "summary"), ("pause_sampling", "paused"),
             ("resume_sampling", "resumed"), ("admin --enable-self-healing-for disk_failure", "changed"),

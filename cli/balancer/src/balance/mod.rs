@@ -113,6 +113,8 @@ impl Balance {
         if let Some(id) = &report.execution {
             say(&format!("reassigning {}", show::summary(&report.plan.moves)));
             finish(context, &engine, id)?;
+        }
+        if self.execute {
             self.check_drained(&engine, &config)?;
         }
         self.conclude(context, &report);
@@ -188,15 +190,19 @@ impl Balance {
         let mut order = self.order(config);
         (order.executes, order.request.scope, order.request.goals) = (false, Scope::Required, Vec::new());
         for attempt in (0..10).rev().filter(|_| !self.drain.is_empty()) {
-            let left =
-                Totals::of(&engine.run(Work::Plan(Box::new(order.clone())))?.map_err(failure)?.plan.moves)
-                    .reassignments;
+            let report = engine.run(Work::Plan(Box::new(order.clone())))?.map_err(failure)?;
+            let drained = self.drain.iter().filter_map(|id| report.model.broker(*id));
+            let unlisted: usize = drained.map(|broker| broker.unlisted_replicas).sum();
+            let left = Totals::of(&report.plan.moves).reassignments + unlisted as u64;
             if left == 0 {
                 break;
             } else if attempt == 0 {
-                let why = format!("{} arrived on the brokers in the meantime", counted(left, "partition"));
+                let why = format!(
+                    "they hold {}, of new topics or of topics that you may not describe",
+                    counted(left, "partition")
+                );
                 return Err(Failure::new(Exit::Failure, "the brokers are not empty", why)
-                    .next("run the command again"));
+                    .next("run the command again, as a user who may describe all topics"));
             }
             // The metadata of a broker can lag.
             engine.sleep(Duration::from_millis(300))?;
@@ -205,8 +211,8 @@ impl Balance {
     }
 
     fn conclude(&self, context: &Context, report: &Report) {
-        let (moves, is_balanced) =
-            (&report.plan.moves, report.plan.goals.iter().all(|goal| goal.holds_after));
+        let (plan, moves) = (&report.plan, &report.plan.moves);
+        let is_balanced = plan.warnings.is_empty() && plan.goals.iter().all(|goal| goal.holds_after);
         if context.is_json() {
             print_json(&show::json(report, !self.execute));
         } else if moves.is_empty() {

@@ -199,7 +199,7 @@ impl Journal {
         let found = match reply {
             Ok(AdminReply::Topics(mut topics)) => topics.remove(&self.topic).transpose(),
             Ok(_) => Ok(None),
-            // Whoever waits has its own time limit.
+            // Each job has its own time limit.
             Err(_) => return self.probe_at = Some(cx.now.monotonic.after_ms((self.timeout_ms / 10).into())),
         };
         match found {

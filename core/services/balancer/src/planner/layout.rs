@@ -34,6 +34,8 @@ pub(super) struct Node {
     pub(super) load: Load,
     pub(super) held: BTreeSet<usize>,
     pub(super) led: BTreeSet<usize>,
+    /// Those of `held` that the plan copies to it.
+    pub(super) arrived: BTreeSet<usize>,
     /// It may receive replicas, and takes part in the means of soft goals.
     pub(super) accepts: bool,
     /// Soft goals may copy replicas to it.
@@ -279,6 +281,7 @@ impl<'a> Layout<'a> {
         let reason = part.home_position(node).is_none().then_some(reason);
         part.slots.insert(position, Slot { node, reason });
         self.nodes[node].held.insert(index);
+        self.nodes[node].arrived.extend(reason.map(|_| index));
         self.account(index, node, 1);
     }
 
@@ -286,6 +289,7 @@ impl<'a> Layout<'a> {
     pub(super) fn remove(&mut self, index: usize, position: usize) -> Slot {
         let slot = self.parts[index].slots.remove(position);
         self.nodes[slot.node].held.remove(&index);
+        self.nodes[slot.node].arrived.remove(&index);
         self.account(index, slot.node, -1);
         slot
     }
@@ -308,6 +312,7 @@ impl Node {
             load: Load::default(),
             held: BTreeSet::new(),
             led: BTreeSet::new(),
+            arrived: BTreeSet::new(),
             accepts,
             is_destination: request.fill.is_empty() || request.fill.contains(&broker.id),
             may_lead: accepts && !request.demote.contains(&broker.id),

@@ -32,6 +32,12 @@ enum Means {
     Swap,
 }
 
+impl Means {
+    fn copies(self) -> bool {
+        !matches!(self, Self::Leadership | Self::LeadershipSwap)
+    }
+}
+
 /// Two nodes, and the amount that should pass between them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pair {
@@ -109,8 +115,8 @@ impl Spread<'_, '_> {
             let had_candidates = !pool.is_empty();
             let has_moved = match means {
                 _ if !had_candidates => false,
-                Means::Swap | Means::LeadershipSwap => self.swap(pair, means == Means::Swap, &mut pool),
-                _ => self.transfer(pair, means != Means::Leadership, &mut pool),
+                Means::Swap | Means::LeadershipSwap => self.swap(pair, means, &mut pool),
+                _ => self.transfer(pair, means.copies(), &mut pool),
             };
             is_spent[partner] = !has_moved || pool.is_empty();
             patience -= usize::from(had_candidates && !has_moved);
@@ -141,24 +147,22 @@ impl Spread<'_, '_> {
 
     /// The partitions that the giver can pass to the taker, without those that are too light to matter.
     fn pool(&self, pair: Pair, means: Means) -> Pool {
-        let (giver, copies) =
-            (&self.layout.nodes[pair.giver], !matches!(means, Means::Leadership | Means::LeadershipSwap));
+        let giver = &self.layout.nodes[pair.giver];
         let weight_min = (giver.load[self.measure as usize] / (16 * giver.held.len().max(1) as i64)).max(1);
-        let is_redirected =
-            |part: usize| self.layout.parts[part].slot(pair.giver).is_some_and(|it| it.reason.is_some());
-        self.candidates(pair.giver, pair.taker, copies, |step| {
-            (means != Means::Redirect || is_redirected(step.part))
-                && self.layout.weight(step, self.measure) >= weight_min
-        })
+        self.candidates(pair.giver, pair.taker, means, weight_min)
     }
 
-    fn candidates(&self, from: usize, to: usize, copies: bool, is_wanted: impl Fn(Step) -> bool) -> Pool {
-        let (layout, is_hard) = (&*self.layout, self.goal().is_hard());
-        let parts = if copies { &layout.nodes[from].held } else { &layout.nodes[from].led };
+    fn candidates(&self, from: usize, to: usize, means: Means, weight_min: i64) -> Pool {
+        let (layout, node, is_hard) = (&*self.layout, &self.layout.nodes[from], self.goal().is_hard());
+        let parts = match means {
+            Means::Leadership | Means::LeadershipSwap => &node.led,
+            Means::Copy | Means::Swap if is_hard || layout.request.scope == Scope::Cluster => &node.held,
+            _ => &node.arrived,
+        };
         let mut pool = Vec::new();
         for &part in parts {
-            let step = Step { part, from, to, copies };
-            if is_wanted(step) && layout.allows(step, is_hard) {
+            let step = Step { part, from, to, copies: means.copies() };
+            if layout.allows(step, is_hard) && layout.weight(step, self.measure) >= weight_min {
                 pool.push((self.key(step), (part as u32).wrapping_mul(0x9e37_79b1), part));
             }
         }
@@ -222,8 +226,8 @@ impl Spread<'_, '_> {
     }
 
     /// Exchanges heavy partitions for the lightest ones of the taker, which leaves the counts as they are.
-    fn swap(&mut self, pair: Pair, copies: bool, pool: &mut Pool) -> bool {
-        let mut returns = self.candidates(pair.taker, pair.giver, copies, |_| true);
+    fn swap(&mut self, pair: Pair, means: Means, pool: &mut Pool) -> bool {
+        let (mut returns, copies) = (self.candidates(pair.taker, pair.giver, means, 0), means.copies());
         let (mut left, mut rejections) = (pair.quota, 0);
         while left > 0 && rejections < REJECTIONS_MAX {
             let Some(&light) = returns.first() else { break };

@@ -359,7 +359,9 @@ fn large_clusters_are_planned() {
                 "{brokers} brokers, {replicas} replicas, {name}: {elapsed:.2?}, {} replicas to copy",
                 totals.copies
             );
-            assert!(plan.goals.iter().all(|it| it.holds_after), "{:?}", plan.goals);
+            // A drain moves no other replicas, so it can leave the later soft goals unmet.
+            let is_due = |goal| request.scope == Scope::Cluster || goal <= Goal::DiskUsageDistribution;
+            assert!(plan.goals.iter().all(|it| it.holds_after || !is_due(it.goal)), "{:?}", plan.goals);
         }
     }
 }
