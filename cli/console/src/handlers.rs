@@ -54,7 +54,7 @@ pub(crate) fn asset(path: &str, text: &'static str) -> MethodRouter {
 }
 
 pub(crate) async fn not_found() -> Response {
-    let page = ui::empty("The console has no page at this address.", &ui::link("/", "Go to the overview"));
+    let page = maud::html! { p { "The console has no page at this address. " a href="/" { "Go to the overview" } "." } };
     (StatusCode::NOT_FOUND, ui::bare(Page::new("Page not found", page))).into_response()
 }
 

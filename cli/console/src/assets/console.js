@@ -57,7 +57,7 @@ async function stayLive() {
     await new Promise((resume) => setTimeout(resume, PAUSE));
     if (document.hidden || isReading()) continue;
     const isCurrent = await refresh(page).then(() => true, () => false);
-    if (stale) stale.hidden = isCurrent;
+    if (stale) stale.hidden = isCurrent || page.querySelector(".body > .failed:only-child") !== null;
   }
 }
 

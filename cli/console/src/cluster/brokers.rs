@@ -110,7 +110,7 @@ pub(super) fn table(
         .optional()
         .number("Logs", |member| ui::bytes(disk(member).map(|disk| disk.used)))
         .by_number("size", |member| disk(member).map(|disk| disk.used as f64))
-        .number("Free space", |member| disks::space(disk(member).and_then(|disk| disk.space)))
+        .number("Volume", |member| disks::space(disk(member).and_then(|disk| disk.space)))
         .optional()
         .paged(fields)
 }

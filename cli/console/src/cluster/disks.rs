@@ -47,7 +47,7 @@ pub(super) fn space(space: Option<(u64, u64)>) -> Markup {
         0.85.. => Tone::Warning,
         _ => Tone::Neutral,
     };
-    html! { span title=(format!("The volume is {:.0}% full", used * 100.0)) { (ui::bytes(Some(free))) (ui::meter(tone, used)) } }
+    html! { span title=(format!("The volume is {:.0}% full", used * 100.0)) { (ui::bytes(Some(free))) " free" (ui::meter(tone, used)) } }
 }
 
 pub(super) fn table(brokers: &Directories) -> Markup {
@@ -65,7 +65,7 @@ pub(super) fn table(brokers: &Directories) -> Markup {
         .number("Replicas", |(_, directory)| ui::count(Some(directory.replicas.len())))
         .optional()
         .number("Logs", |(_, directory)| ui::bytes(Some(disk(directory).used)))
-        .number("Free space", |(_, directory)| space(disk(directory).space))
+        .number("Volume", |(_, directory)| space(disk(directory).space))
         .number("Capacity", |(_, directory)| ui::bytes(Some(directory.total_bytes)))
         .optional()
         .or_empty(

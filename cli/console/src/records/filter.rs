@@ -156,7 +156,9 @@ impl Test {
                     .map_err(|error| format!("the regular expression is invalid: {error}"));
             }
             other => {
-                return Err(format!("`{other}` is not one of the operators = != < <= > >= contains ~ exists"));
+                return Err(format!(
+                    "`{other}` is not one of the operators = != < <= > >= contains ~ exists"
+                ));
             }
         };
         let literal = serde_json::from_str(text).ok().filter(|_| !operand.is_quoted);

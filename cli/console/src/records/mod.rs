@@ -66,7 +66,7 @@ fn search_form(fields: &Fields, topic: &str) -> Markup {
         .text("Key contains", "key", "")
         .text("Header contains", "header", "")
         .choice("Start at", "begin", &BEGINS, "")
-        .hinted("Offset or time", "at", "", "1200, or 2030-01-31T12:00")
+        .hinted("Offset or time", "at", "", "2030-01-31T12:00")
         .hinted("Partition", "partition", "", "all")
         .choice("Key format", "key-as", &DECODERS, "")
         .choice("Value format", "value-as", &DECODERS, "")

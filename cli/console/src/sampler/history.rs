@@ -11,6 +11,8 @@ use super::sample::Sample;
 const STEP_MS: i64 = 2_000;
 /// Samples that are further apart give no rates.
 const GAP_MS: i64 = 90_000;
+/// Consumers commit only every few seconds, so their rates are averaged over this time.
+const COMMITS_MS: i64 = 15_000;
 /// The points that are kept: about a quarter of an hour at the usual interval.
 const POINTS_MAX: usize = 360;
 const AGE_MS_MAX: i64 = 3_600_000;
@@ -39,7 +41,10 @@ pub(crate) struct Rates {
     pub(crate) total: Rate,
     topics: BTreeMap<Str, Rate>,
     brokers: BTreeMap<i32, Rate>,
-    /// Committed offsets per second, by group and topic.
+    span_ms: i64,
+    /// The offsets that were committed, by group and topic.
+    commits: BTreeMap<(Str, Str), i64>,
+    /// Committed offsets per second over the last [`COMMITS_MS`], by group and topic.
     groups: BTreeMap<Str, BTreeMap<Str, f64>>,
     /// The median and the 99th percentile of produce requests in milliseconds, by broker.
     pub(crate) latency: BTreeMap<i32, (f64, f64)>,
@@ -68,7 +73,7 @@ impl Rates {
     fn between(before: &Sample, after: &Sample) -> Self {
         let seconds = (after.at_ms - before.at_ms) as f64 / 1_000.0;
         let per_second = |before: i64, after: i64| (after - before).max(0) as f64 / seconds;
-        let mut rates = Self::default();
+        let mut rates = Self { span_ms: after.at_ms - before.at_ms, ..Self::default() };
         for (name, topic) in &after.topics {
             let Some(earlier) = before.topics.get(name) else { continue };
             let pairs =
@@ -87,14 +92,10 @@ impl Rates {
             let earlier = before.groups.get(id).and_then(|group| group.topics.as_ref());
             for (topic, now) in group.topics.iter().flatten() {
                 let Some(then) = earlier.and_then(|topics| topics.get(topic)) else { continue };
-                let steps = now
-                    .committed
-                    .iter()
-                    .filter_map(|(index, now)| Some(per_second(*then.committed.get(index)?, *now)));
-                let rate: f64 = steps.sum();
-                if rate > 0.0 {
-                    rates.groups.entry(id.clone()).or_default().insert(topic.clone(), rate);
-                }
+                let steps =
+                    now.committed.iter().filter_map(|(index, now)| Some(now - then.committed.get(index)?));
+                let count = steps.filter(|step| *step > 0).fold(0, i64::saturating_add);
+                rates.commits.extend((count > 0).then(|| ((id.clone(), topic.clone()), count)));
             }
         }
         for (broker, times) in &after.produce_times {
@@ -105,6 +106,23 @@ impl Rates {
             }
         }
         rates
+    }
+
+    /// Adds the rates of groups. `earlier` are the rates before these, newest first.
+    fn averaged<'a>(mut self, earlier: impl Iterator<Item = &'a Self>) -> Self {
+        let (mut span_ms, mut commits) = (self.span_ms, vec![&self.commits]);
+        for rates in earlier {
+            if span_ms >= COMMITS_MS {
+                break;
+            }
+            span_ms += rates.span_ms;
+            commits.push(&rates.commits);
+        }
+        for ((group, topic), count) in commits.into_iter().flatten() {
+            let rate = self.groups.entry(group.clone()).or_default().entry(topic.clone()).or_default();
+            *rate += *count as f64 * 1_000.0 / span_ms as f64;
+        }
+        self
     }
 }
 
@@ -122,10 +140,9 @@ pub(crate) struct Point {
 
 impl Point {
     fn figures(&self) -> usize {
-        let rates = self
-            .rates
-            .iter()
-            .map(|it| it.topics.len() + it.groups.values().map(BTreeMap::len).sum::<usize>());
+        let rates = self.rates.iter().map(|it| {
+            it.topics.len() + it.commits.len() + it.groups.values().map(BTreeMap::len).sum::<usize>()
+        });
         rates.sum::<usize>() + self.lags.len() + self.disks.len()
     }
 }
@@ -149,9 +166,10 @@ impl History {
             _ => {}
         }
         let before = self.baseline.replace(sample.clone()).filter(|_| elapsed_ms <= Some(GAP_MS));
+        let earlier = self.points.iter().rev().map_while(|point| point.rates.as_ref());
         let point = Point {
             at_ms: sample.at_ms,
-            rates: before.map(|before| Rates::between(&before, sample)),
+            rates: before.map(|before| Rates::between(&before, sample).averaged(earlier)),
             lags: sample.groups.iter().filter_map(|(id, group)| Some((id.clone(), group.lag()?))).collect(),
             disks: sample.disks.iter().map(|(id, disk)| (*id, disk.used)).collect(),
             round_trip_ms: sample.round_trip.as_secs_f64() * 1_000.0,
@@ -193,6 +211,16 @@ mod tests {
         assert_eq!(total(4_000, 2, 300), Some(Rate { records: 50.0, bytes: 500.0 }));
         assert_eq!(total(8_000, 2, 5), Some(Rate::default()));
         assert_eq!((total(8_001 + GAP_MS, 2, 900), total(0, 2, 901)), (None, None));
+    }
+
+    #[test]
+    fn the_rate_of_a_group_spans_several_commits() {
+        let rates = |count| Rates {
+            span_ms: 5_000,
+            commits: [(("g".into(), "t".into()), count)].into(),
+            ..Rates::default()
+        };
+        assert_eq!(rates(0).averaged([300, 0, 999].map(rates).iter()).group("g"), 20.0);
     }
 
     #[test]

@@ -33,22 +33,22 @@ fn is_cause(row: &Row) -> bool {
 pub(super) fn group(mut rows: Vec<Row>) -> Vec<Incident> {
     rows.sort_by_key(|row| row.at_ms - if is_cause(row) { CAUSE_LEAD_MS } else { 0 });
     let (mut all, mut latest) = (Vec::<Incident>::new(), BTreeMap::<Subject, usize>::new());
-    for row in rows {
-        let open = |subject: &Subject| latest.get(subject).copied().filter(|index| all[*index].accepts(&row));
-        let own = open(&row.subject);
-        let related = match row.happening {
-            // Leadership that returns to a broker belongs to its recovery.
-            Some(Happening::LeaderElected { to, .. }) if own.is_none_or(|index| !all[index].is_down) => {
-                open(&Subject::Broker(to)).filter(|index| all[*index].has_recovered).or(own)
-            }
-            _ => own,
+    for mut row in rows {
+        let open = |subject: &Subject, row: &Row| {
+            latest.get(subject).copied().filter(|index| all[*index].accepts(row))
         };
+        // Unless the old leader has failed, an election is about the new one, which usually gets its partitions back.
+        if let Some(Happening::LeaderElected { to, .. }) = row.happening
+            && !open(&row.subject, &row).is_some_and(|index| all[index].explains_elections())
+        {
+            row.subject = Subject::Broker(to);
+        }
         let is_partition_change = matches!(
             row.happening,
             Some(Happening::LeaderElected { .. } | Happening::LeftIsr(_) | Happening::JoinedIsr(_))
         );
-        let index = related
-            .or_else(|| open(&Subject::Reassignment).filter(|_| is_partition_change))
+        let index = open(&row.subject, &row)
+            .or_else(|| open(&Subject::Reassignment, &row).filter(|_| is_partition_change))
             .unwrap_or(all.len());
         if index == all.len() {
             latest.insert(row.subject.clone(), index);
@@ -79,6 +79,10 @@ impl Incident {
             );
         let window = if matches!(self.subject, Subject::Other(_)) { REPEATED_MS } else { RELATED_MS };
         self.is_down || (row.at_ms - self.end_ms() <= window && !(self.has_recovered && is_new_trouble))
+    }
+
+    fn explains_elections(&self) -> bool {
+        self.is_down || matches!(self.rows[0].happening, Some(Happening::DirectoryLost(_)))
     }
 
     fn add(&mut self, row: Row) {

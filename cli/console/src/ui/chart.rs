@@ -135,7 +135,7 @@ impl<'a> Chart<'a> {
     fn plot(&self, scale: &Scale) -> Markup {
         html! {
             div.plot {
-                div.y { @for share in [1.0, 0.5, 0.0] { span { (self.unit.format(scale.top * share)) } } }
+                div.y { @for share in [1.0, 0.5, 0.0] { span { (self.unit.format(scale.top * share).replace(".0 ", " ")) } } }
                 svg viewBox="0 0 1000 1000" preserveAspectRatio="none" role="img" aria-label={ (self.title) " over time" } {
                     path.grid d="M0 0H1000M0 500H1000M0 1000H1000" {}
                     @for (index, (_, series)) in self.lines.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Forms.
+//! Forms, built field by field. They carry the session's token, and keep their input after a failure.
 
 use maud::{Markup, html};
 
