@@ -12,7 +12,6 @@
 //! to continue with. `routes` lists all of them.
 
 #![forbid(unsafe_code)]
-#![allow(dead_code, reason = "the pages of the services use the rest")]
 
 mod access;
 mod auth;

@@ -108,7 +108,7 @@ impl Door {
         let named = properties.get("sasl.mechanism");
         let mechanisms = BY_PASSWORD
             .into_iter()
-            .filter(|it| named.is_none_or(|name| name.eq_ignore_ascii_case(it.name())));
+            .filter(|it| named.is_some_and(|name| name.eq_ignore_ascii_case(it.name())));
         let mechanisms: Vec<Mechanism> = mechanisms.collect();
         if !protocol.uses_sasl() || mechanisms.is_empty() {
             let why = "the client settings use neither SCRAM nor PLAIN";

@@ -20,7 +20,6 @@ use crate::{Visit, topics};
 use decoding::DECODERS;
 pub(crate) use reading::{Bounds, Reading, Search, bounds, led, record_at};
 use record::View;
-#[allow(unused_imports, reason = "for the pages of the services")]
 pub(crate) use sending::produce;
 
 /// The records on one page.
