@@ -85,7 +85,8 @@ fn no_route_reveals_or_changes_what_acls_hide() {
                 .replace("hidden-group", "");
             assert!(!page.contains("hidden-") && !page.contains("86400123"), "{path}: {page}");
         }
-        if nobody.submit(path, &[&aimed[..], &[("value", "1")]].concat()).status != 405 {
+        // A form redirects and leaves a notice; other routes refuse with their status.
+        if nobody.submit(path, &[&aimed[..], &[("value", "1")]].concat()).status < 400 {
             assert!(nobody.get("/topics").text().contains("notice bad"), "{path} was not refused");
         }
     }
