@@ -18,6 +18,7 @@ sys.path.insert(0, HERE)
 # pylint: disable=wrong-import-position
 from browser import Browser
 from check import Skip, check, equal, main, true, until
+from harness import install
 from harness.broker import free_port
 from proxy import proxied
 
@@ -27,8 +28,13 @@ DRIVER = os.environ["KLAMM_INTEROP_CHROMEDRIVER"]
 USER, PASSWORD = "admin", "correct horse"
 #: Text that would act if a page took it for more than text.
 MARKUP = "<img src=x onerror=document.title='broken'>"
-PAGES = ["/", "/topics", "/topic?name=orders", "/records?topic=orders", "/groups", "/group?id=billing", "/transactions?hanging=1", "/access",
-         "/disks", "/timeline"]
+PAGES = ["/", "/brokers", "/broker?id=1", "/broker/settings?id=1", "/topics#create-a-topic", "/topic?name=orders", "/topic/config?name=orders",
+         "/records?topic=orders&filter=key+exists", "/record?topic=binary&partition=0&at=0", "/groups", "/group?id=billing#reset",
+         "/group/move?id=billing", "/transactions?hanging=1", "/access", "/disks", "/timeline", "/search?q=i"]
+LOG_OUT = "form[action='/logout'] button"
+#: The violations that axe-core calls serious or critical.
+AXE = """;return axe.run({resultTypes: ["violations"]}).then(result => result.violations
+    .filter(it => ["serious", "critical"].includes(it.impact)).map(it => `${it.id}: ${it.nodes[0].html}`))"""
 
 
 class Served:
@@ -92,7 +98,7 @@ def first_visit():
         browser.type("input[name=again]", PASSWORD)
         browser.click("form.entry button")
         until(lambda: browser.text("h1") == "Cluster", "the first page")
-        browser.click(".menu form button")
+        browser.click(LOG_OUT)
         log_in(browser, "wrong password")
         true("Login failed" in notice(browser), "a wrong password is told")
         log_in(browser, PASSWORD)
@@ -106,19 +112,23 @@ def topic_and_records():
     """A topic is made, a record sent and found; what is in it stays text."""
     with window(SERVED) as browser:
         browser.go(SERVED.address + "/topics")
+        browser.click("a[href='#create-a-topic']")
         browser.type("form[action='/topics/create'] input[name=name]", "orders")
         browser.type("form[action='/topics/create'] input[name=partitions]", "3")
         browser.click("form[action='/topics/create'] button")
         equal(notice(browser), "Created topic orders.", "the notice")
-        browser.click(".actions a")
+        browser.click(".actions .primary")
         browser.type("form[action='/records/send'] input[name=key]", "k1")
         browser.type("form[action='/records/send'] textarea[name=value]", MARKUP)
         browser.click("form[action='/records/send'] button")
         equal(notice(browser)[:24], "Sent a record to orders-", "the notice")
         browser.type("form.search input[name=value]", "ONERROR")
         browser.click("form.search button")
-        equal(browser.text("td pre.text"), "k1", "the key")
-        true(MARKUP in browser.text("table"), "the value is shown as it is")
+        until(lambda: "of 1 searched" in browser.text(".pager"), "the result of the search")
+        equal(browser.text(".record summary .key"), "k1", "the key")
+        equal(browser.text(".record summary .value"), MARKUP, "the value in its line")
+        browser.click(".record summary")
+        equal(browser.text(".record dd.value pre"), MARKUP, "the expanded value")
         true("broken" not in browser.run("return document.title"), "nothing in a record acts")
         true(MARKUP in SERVED.klamm("consume", "orders", "--from-beginning", "--count", "1"), "others read the record, too")
 
@@ -130,6 +140,7 @@ def send_again():
     SERVED.klamm("produce", "binary", "-K", ":", "-H", "trace=1", text="\0\0\1:\0\0\0\0\1avro\n")
     with window(SERVED) as browser:
         browser.go(SERVED.address + "/records?topic=binary")
+        browser.click(".record summary")
         browser.click("a[href*='again=1']")
         browser.click("form[action='/records/send']:has([name=source-offset]) button")
         equal(notice(browser), "Sent a record to binary-0 at offset 1.", "the notice")
@@ -152,11 +163,11 @@ def behind_nginx():
                 log_in(browser, PASSWORD)
                 until(lambda: browser.text("h1") == "Cluster", "the first page")
                 equal([cookie["secure"] for cookie in browser.window("GET", "/cookie")], [True], "the cookie is Secure")
-                browser.go(address + "/topics")
+                browser.go(address + "/topics#create-a-topic")
                 browser.type("form[action='/topics/create'] input[name=name]", f"t{number}")
                 browser.click("form[action='/topics/create'] button")
                 equal(notice(browser), f"Created topic t{number}.", "the notice")
-                browser.click(".menu form button")
+                browser.click(LOG_OUT)
                 until(lambda: browser.text("h1") == "Log in", "the login page")
         finally:
             browser.quit()
@@ -170,8 +181,9 @@ def offsets():
     with window(SERVED) as browser:
         browser.go(SERVED.address + "/group?id=billing")
         true("Consumer lag\n0" in browser.text(), "the group has read everything")
+        browser.click("a[href='#reset']")
         browser.click("form[action='/group/move'] button")
-        true("again" in browser.text("table"), "it is shown what would happen")
+        until(lambda: "again" in browser.text("table"), "the preview")
         browser.click("form[action='/group/moved'] button")
         equal(notice(browser)[:38], "Reset the offsets of group billing in ", "the notice")
         until(lambda: "Consumer lag\n4" in browser.text(), "everything is to be read again")
@@ -184,24 +196,63 @@ def broker_killed():
         SERVED.klamm("cluster", "kill", "3")
         until(lambda: "1 broker is fenced" in browser.text(), "the page tells that a broker is away", 20)
         browser.go(SERVED.address + "/timeline?about=broker 3")
-        true("Broker 3 was fenced" in browser.text("table"), "the time line tells it")
+        true("Broker 3 was fenced" in browser.text(".incident.bad summary"), "the timeline shows the cause")
+        browser.click(".lane a.bad")
+        until(lambda: "left the ISR" in browser.text(".incident.bad .events"), "the bar opens the incident, with its effects")
         SERVED.klamm("cluster", "start", "3")
-        until(lambda: "unavailable for" in browser.text("table"), "the time line tells how long it was away", 30)
+        until(lambda: "unavailable for" in browser.text(".incident.bad[open]"), "the same entry shows the duration", 60)
 
 
-@check("every-page", limit=120)
+@check("filter-and-tail", limit=120)
+def filter_and_tail():
+    """Fields are filtered, pages continue, a wrong form keeps its input, and a fast live tail stays one page long."""
+    def produce(numbers):
+        SERVED.klamm("produce", "events", text="".join(json.dumps({"id": n, "user": {"name": f"u{n % 7}"}}) + "\n" for n in numbers))
+
+    def ids():
+        return browser.run("return [...document.querySelectorAll('.record summary .value')].map(it => JSON.parse(it.textContent).id)")
+
+    SERVED.klamm("topic", "create", "events", "--partitions", "1")
+    produce(range(120))
+    with window(SERVED) as browser:
+        browser.go(SERVED.address + "/records?topic=events")
+        browser.click("a[rel=next]")
+        until(lambda: ids() == list(range(69, 19, -1)), "the second page")
+        browser.click("form.search summary")
+        browser.type("input[name=filter]", "user.name = u3 and id < 20\ue007")
+        until(lambda: ids() == [17, 10, 3], "the records with these fields")
+        browser.type("input[name=filter]", "id => 3\ue007")
+        until(lambda: "Invalid filter" in browser.text(), "the mistake in the filter")
+        browser.go(SERVED.address + "/records?topic=events#send-a-record")
+        browser.type("#send-a-record textarea[name=value]", "kept")
+        browser.type("#send-a-record textarea[name=headers]", "no colon")
+        browser.click("#send-a-record button")
+        true("invalid headers" in notice(browser), "the mistake in the form")
+        equal(browser.run("return document.querySelector('.panel.open textarea[name=value]').value"), "kept", "the input")
+        browser.go(SERVED.address + "/records?topic=events&live=1")
+        produce(range(120, 20_000))
+        until(lambda: ids() == list(range(19_999, 19_949, -1)), "the newest records, and no others")
+        browser.window("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": [
+            {"type": kind, "value": key} for key in "jj\ue007" for kind in ("keyDown", "keyUp")]}]})
+        equal(browser.run("return document.querySelector('.record[open]').id"), "record-0-19998", "the record that the keys opened")
+
+
+@check("every-page", limit=240)
 def every_page():
-    """Every page fits a phone, follows the choice of dark, and does nothing that the browser refuses."""
-    for options in [{}, {"dark": True}, {"size": (390, 844)}]:
+    """Every page fits a phone, is accessible in light and dark, and does nothing that the browser refuses."""
+    with open(install.axe(), encoding="utf-8") as file:
+        axe = file.read()
+    for options in [{}, {"dark": True, "size": (390, 844)}]:
         with window(SERVED, **options) as browser:
             for page in PAGES:
                 browser.go(SERVED.address + page)
-                true(browser.run("return document.querySelector('h1') !== null"), f"{page} has a heading")
+                true(browser.text("h1") not in ("", "Cannot show this page"), f"{page} has a heading")
                 width = browser.run("return document.documentElement.scrollWidth - innerWidth")
                 true(width <= 0, f"{page} is {width} pixels wider than the window")
                 nameless = browser.run("return [...document.querySelectorAll('input:not([type=hidden]), select, textarea')]"
-                                       ".filter(field => !field.labels.length).length")
+                                       ".filter(field => !field.labels.length && !field.ariaLabel).length")
                 equal(nameless, 0, f"fields without a label on {page}")
+                equal(browser.run(axe + AXE), [], f"accessibility of {page}")
 
 
 @check("strangers")
@@ -216,7 +267,8 @@ def strangers():
             return error.code, error.read().decode()
 
     true("orders" not in status("/topics")[1], "nobody sees topics without a login")
-    equal(status("/topicz"), (404, "page not found; the console's start page is /\n"), "an address that is mistyped")
+    code, text = status("/topicz")
+    equal((code, "Go to the overview" in text), (404, True), "an address that is mistyped")
     with window(SERVED) as browser:
         cookies = browser.window("GET", "/cookie")
         cookie = "; ".join(f"{it['name']}={it['value']}" for it in cookies)

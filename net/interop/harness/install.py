@@ -275,6 +275,14 @@ def browser():
     return [need(program) for program in programs]
 
 
+def axe():
+    """Installs axe-core, the accessibility checker; returns the path of its script."""
+    package, directory = "axe-core@4.14.1", os.path.join(cache(), "axe")
+    argv = [need("npm"), "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", directory, package]
+    once(directory, fingerprint(package), lambda: command(argv, "npm install"))
+    return os.path.join(directory, "node_modules", "axe-core", "axe.min.js")
+
+
 def kcat():
     """The kcat program; installed with apt-get if that is possible."""
     if shutil.which("kcat") is None:

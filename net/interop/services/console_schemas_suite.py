@@ -17,6 +17,7 @@ SEND = "form[action='/records/send']"
 
 
 def send(browser, value):
+    browser.click("a[href='#send-a-record']")
     browser.type(f"{SEND} textarea[name=value]", json.dumps(value))
     browser.click(f"{SEND} button")
     return until(lambda: browser.text(".notice"), "a notice")
@@ -42,7 +43,9 @@ def console():
             browser.click("form.entry button")
             until(lambda: browser.text("h1") == "Cluster", "the first page")
             browser.go(f"{address}/records?topic=orders")
-            true(MARKUP in browser.text("table") and "schema 258" in browser.text("table"), browser.text("table"))
+            browser.click(".record summary")
+            shown = browser.text("#records")
+            true(MARKUP in shown and "schema 258" in shown, shown)
             true("broken" not in browser.run("return document.title"), "a value stays text")
             if directory := os.environ.get("KLAMM_INTEROP_SCREENSHOTS"):
                 with open(os.path.join(directory, "schemas.png"), "wb") as file:
@@ -50,8 +53,9 @@ def console():
             true("field id" in send(browser, {"id": "x", "item": "y"}), "the error names the field")
             browser.go(f"{address}/records?topic=orders")
             true(send(browser, {"id": 2, "item": "tea"}).startswith("Sent a record"), "a valid record is sent")
-            browser.go(f"{address}/records?topic=orders&value=4711")
-            equal(browser.run("return document.querySelectorAll('tbody tr').length"), 1, "records with this number")
+            for search in ("value=4711", "filter=id%3E2"):
+                browser.go(f"{address}/records?topic=orders&{search}")
+                equal(browser.run("return document.querySelectorAll('.record').length"), 1, f"records with {search}")
         finally:
             browser.quit()
         equal(json.loads(klamm("consume", *converted, "--offset", "2", "-n", "1").stdout), {"id": 2, "item": "tea"}, "the sent record")
