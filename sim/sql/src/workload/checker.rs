@@ -152,16 +152,16 @@ impl SqlChecker {
     }
 
     fn check_scan(&self, history: &History, server: u32) -> Result<(), Problem> {
-        let mut actual = Results::new();
+        let (mut expected, mut actual) = (self.pipeline.results(TOTALS, &self.expected[0]), Results::new());
         for row in history.scans.get(&server).into_iter().flatten() {
             let key = row[0].as_str().map(|key| key.to_owned().into());
             actual.entry(key).or_default().push(self.pipeline.fixed_part(row[1].clone()));
         }
-        compare(
-            &format!("a scan at {}", servers::name(server)),
-            &self.pipeline.results(TOTALS, &self.expected[0]),
-            &actual,
-        )
+        if !self.pipeline.is_exactly_once {
+            // A zombie may have written an old row to the changelog, so only the keys are certain.
+            expected.values_mut().chain(actual.values_mut()).for_each(Vec::clear);
+        }
+        compare(&format!("a scan at {}", servers::name(server)), &expected, &actual)
     }
 }
 

@@ -72,7 +72,9 @@ pub(super) struct Pipeline {
 
 impl Pipeline {
     pub(super) fn draw(draw: &mut Draw) -> Self {
-        let is_exactly_once = draw.random.chance(800_000);
+        let (sink, extra) = *draw.random.pick(&EXTRAS);
+        // A join of tables has no defined result if zombies can write to them.
+        let is_exactly_once = draw.random.chance(750_000) || sink == "JOINED";
         let settings = vec![
             ("auto.offset.reset", "earliest".to_owned()),
             (
@@ -82,7 +84,6 @@ impl Pipeline {
             ("commit.interval.ms", draw.random.pick(&[100, 300, 1_000]).to_string()),
             ("cache.max.bytes.buffering", draw.random.pick(&[0, 10_000_000]).to_string()),
         ];
-        let (sink, extra) = *draw.random.pick(&EXTRAS);
         let inputs = (0..draw.records(40, 100)).map(|id| {
             let key = format!("k{}", draw.random.below(KEYS));
             let value = json!({"id": id, "shard": draw.random.below(3)}).to_string();
@@ -101,7 +102,8 @@ impl Pipeline {
             .map(|sink| test.records().iter().filter(|it| it.0 == sink).map(|it| it.1.clone()).collect())
     }
 
-    /// What the guarantee fixes of the records of a sink. Under at-least-once that is neither counts nor repetitions.
+    /// What the guarantee fixes of the records of a sink. At-least-once fixes neither counts nor repetitions. It also lets
+    /// a zombie write an old row after the final one, so the row with the highest `TOP` stands for the last.
     pub(super) fn results(&self, sink: &str, records: &[BytesRecord]) -> Results {
         let is_stream = ["COPIES", LATE].contains(&sink);
         let (mut results, mut seen) = (Results::new(), BTreeSet::new());
@@ -109,7 +111,10 @@ impl Pipeline {
             let (value, values) =
                 (self.fixed_part(value(record)), results.entry(record.key.clone()).or_default());
             if !is_stream {
-                *values = vec![value];
+                let is_old = values.first().is_some_and(|last| last["TOP"].as_i64() > value["TOP"].as_i64());
+                if self.is_exactly_once || !is_old {
+                    *values = vec![value];
+                }
             } else if self.is_exactly_once || seen.insert(value.to_string()) {
                 values.push(value);
             }
