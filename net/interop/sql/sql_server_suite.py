@@ -201,7 +201,7 @@ def large_results():
 
 @check("failed-query", 180)
 def failed_query():
-    """A query that cannot write shows its error, logs it, and recovers."""
+    """A query that cannot write shows its error, logs it, and recovers. A paused one writes nothing."""
     with start({"ksql.query.retry.backoff.initial.ms": 100, "ksql.query.retry.backoff.max.ms": 1_000}) as sql:
         stream(sql, "texts", "v STRING", 1)
         sink = name("copies")
@@ -214,6 +214,14 @@ def failed_query():
         klamm("config", "set", "topic", sink, "max.message.bytes=100000", "-b", Environment.bootstrap)
         sql.await_rows("SELECT LEN(v) FROM copies;", [[500]])
         until(lambda: sql.queries()[query]["state"] == "RUNNING", "the state RUNNING", 60)
+
+        sql.run(f"PAUSE {query};")
+        consumed = sql.queries()[query]["statistics"]["consumedTotal"]
+        sql.insert("texts", [{"v": "later"}])
+        until(lambda: sql.queries()[query]["statistics"]["consumedTotal"] > consumed, "the paused query has fetched the record", 60)
+        equal(sql.rows("SELECT LEN(v) FROM copies;"), [[500]], "the output of a paused query")
+        sql.run(f"RESUME {query};")
+        sql.await_rows("SELECT LEN(v) FROM copies;", [[5], [500]])
 
 
 @check("limits", 120)
@@ -287,15 +295,17 @@ def registry_and_connect():
                 Client(platform.urls["registry"]).send(f"/subjects/{subject}/versions", status=404)
 
         plugins = sql.run("SHOW CONNECTOR PLUGINS;")[0]["connectorsPlugins"]
-        heartbeat = next(it["className"] for it in plugins if it["className"].endswith("MirrorHeartbeatConnector"))
-        settings = (f"WITH ('connector.class'='{heartbeat}', 'source.cluster.alias'='a', 'target.cluster.alias'='b',"
-                    f" 'source.cluster.bootstrap.servers'='{platform.bootstrap}', 'target.cluster.bootstrap.servers'='{platform.bootstrap}');")
-        sql.fails(40001, f"CREATE SINK CONNECTOR beat {settings}")
-        equal(sql.run(f"CREATE SOURCE CONNECTOR beat {settings}")[0]["info"]["name"], "BEAT", "the connector")
-        equal(sql.run(f"CREATE SOURCE CONNECTOR IF NOT EXISTS beat {settings}")[0]["@type"], "warning_entity", "IF NOT EXISTS")
+        datagen = next(it["className"] for it in plugins if it["className"].endswith("DatagenConnector"))
+        settings = (f"WITH ('connector.class'='{datagen}', 'kafka.topic'='users', 'quickstart'='users', 'iterations'=3, 'max.interval'=1,"
+                    " 'value.converter'='org.apache.kafka.connect.json.JsonConverter', 'value.converter.schemas.enable'=false);")
+        sql.run("CREATE STREAM users (userid STRING) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1);")
+        sql.fails(40001, f"CREATE SINK CONNECTOR feed {settings}")
+        equal(sql.run(f"CREATE SOURCE CONNECTOR feed {settings}")[0]["info"]["name"], "FEED", "the connector")
+        equal(sql.run(f"CREATE SOURCE CONNECTOR IF NOT EXISTS feed {settings}")[0]["@type"], "warning_entity", "IF NOT EXISTS")
+        sql.await_rows("SELECT COUNT(userid) FROM users;", [[3]])
         until(lambda: [it["state"] for it in sql.run("SHOW SOURCE CONNECTORS;")[0]["connectors"]] == ["RUNNING (1/1 tasks RUNNING)"], "it runs", 60)
-        equal(sql.run("DESCRIBE CONNECTOR beat;")[0]["connectorClass"], heartbeat, "DESCRIBE CONNECTOR")
-        equal([it["@type"] for it in sql.run("DROP CONNECTOR beat; DROP CONNECTOR IF EXISTS beat;")], ["drop_connector", "warning_entity"], "DROP")
+        until(lambda: [it["name"] for it in sql.run("DESCRIBE CONNECTOR feed;")[0]["sources"]] == ["USERS"], "its stream", 60)
+        equal([it["@type"] for it in sql.run("DROP CONNECTOR feed; DROP CONNECTOR IF EXISTS feed;")], ["drop_connector", "warning_entity"], "DROP")
 
 
 @check("configuration-short")

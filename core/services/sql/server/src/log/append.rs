@@ -7,7 +7,7 @@ use crate::error::{Code, Step, Stop, fail};
 use crate::flaw::Flaw;
 use crate::job::Io;
 
-/// An entry on its way through the command topic.
+/// An entry that has been sent to the command topic.
 #[derive(Clone, Debug)]
 pub(crate) struct Append {
     /// The number of its record, which is not that of an insert.

@@ -1,4 +1,4 @@
-//! The state and the statistics of a persistent query, as tasks and servers tell them to each other.
+//! The state and the statistics of a persistent query, which tasks and servers exchange.
 
 use std::collections::{BTreeMap, VecDeque};
 
