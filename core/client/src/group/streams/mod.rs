@@ -257,7 +257,8 @@ impl StreamsMember {
             group_id,
             member_id,
             member_epoch: beat.epoch,
-            endpoint_information_epoch: self.endpoint_epoch,
+            // A new coordinator counts from zero again, and could reach the epoch that this member remembers.
+            endpoint_information_epoch: if beat.is_full { -1 } else { self.endpoint_epoch },
             instance_id,
             shutdown_application: self.requests_shutdown,
             ..Default::default()
