@@ -94,7 +94,7 @@ impl RunnerSettings {
             .key(time("offset.flush.timeout.ms", "5000", "How long a commit waits for a sink to flush."))
             .key(ConfigKey::new(
                 DEFAULT_REGISTRY,
-                ConfigType::String,
+                String,
                 "The registry of converters that name none.",
             ))
             .key(time("task.shutdown.graceful.timeout.ms", "5000", "How long a task may take to stop."))
