@@ -92,11 +92,7 @@ impl RunnerSettings {
                 "The interval between commits of a task's offsets.",
             ))
             .key(time("offset.flush.timeout.ms", "5000", "How long a commit waits for a sink to flush."))
-            .key(ConfigKey::new(
-                DEFAULT_REGISTRY,
-                String,
-                "The registry of converters that name none.",
-            ))
+            .key(ConfigKey::new(DEFAULT_REGISTRY, String, "The registry of converters that name none."))
             .key(time("task.shutdown.graceful.timeout.ms", "5000", "How long a task may take to stop."))
             .key(
                 key("topic.creation.enable", Boolean, "Whether source tasks may create topics.")
