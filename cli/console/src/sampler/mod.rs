@@ -63,7 +63,7 @@ struct State {
     /// With the time at which it was begun.
     latest: Option<(Instant, Arc<Sample>)>,
     /// The times that the last two samples took.
-    costs: [Duration; 2],
+    costs: [Option<Duration>; 2],
     changed: Option<Instant>,
     history: History,
     /// The last visitor and the time of the visit. It is set while the background task runs.
@@ -73,7 +73,7 @@ struct State {
 impl State {
     /// The time that a sample takes. One slow sample, as during the failure of a broker, does not count.
     fn cost(&self) -> Duration {
-        self.costs[0].min(self.costs[1])
+        self.costs.iter().flatten().min().copied().unwrap_or_default()
     }
 
     fn interval(&self) -> Duration {
@@ -107,7 +107,7 @@ impl Sampler {
         let began = Instant::now();
         let sample = Arc::new(Sample::take(admin, &console.nodes())?);
         let mut state = lock(&self.state);
-        state.costs = [state.costs[1], began.elapsed()];
+        state.costs = [state.costs[1], Some(began.elapsed())];
         state.history.add(&sample);
         state.latest = Some((began, sample.clone()));
         Ok(Sampled { now: sample, points: state.history.points.iter().cloned().collect() })
