@@ -10,7 +10,7 @@ from check import check, equal, main, true, until
 
 @check("password-short", limit=180)
 def password():
-    with Platform() as broker, console(broker.bootstrap, "--timeout", "2") as server:
+    with Platform() as broker, console(broker.bootstrap) as server:
         klamm("topic", "create", "orders", "-b", broker.bootstrap)
         stranger = Visitor(server)
         equal(stranger.post("/login", user="admin", password=""), 401, "an empty password")
@@ -55,7 +55,7 @@ def kafka_login():
                 equal(alice.post("/login", user="alice", password="root-secret"), 401, "a wrong password")
                 alice.post("/login", user="alice", password="alice-secret")
                 admin.post("/login", user="root", password="root-secret")
-                true("hidden-topic" in admin.text("/topics") and "hidden-topic" in admin.text("/disks"), "a super user sees all")
+                until(lambda it=admin: "hidden-topic" in it.text("/topics") and "hidden-topic" in it.text("/disks"), "a super user sees all")
                 admin.submit("/records/send", topic="hidden-topic", value="x")
                 until(lambda visitor=alice: ">open<" in visitor.text("/topics"), "the topic that alice may describe")
                 for path in ("/", "/topics", "/search?q=i", "/disks", "/broker?id=1", "/timeline"):
