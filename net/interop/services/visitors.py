@@ -15,6 +15,8 @@ class Visitor:
 
     def __init__(self, console):
         self.url, self.headers = console.url, {}
+        #: A page with a form.
+        self.token_page = "/topics"
 
     def get(self, path):
         return request("GET", self.url + path, headers=self.headers)
@@ -29,7 +31,7 @@ class Visitor:
         return response.status
 
     def token(self):
-        return re.search(r'name="token" value="(\w+)"', self.text("/topics"))[1]
+        return re.search(r'name="token" value="(\w+)"', self.text(self.token_page))[1]
 
     def submit(self, path, **fields):
         return self.post(path, token=self.token(), **fields)
