@@ -112,7 +112,7 @@ python_with() {
     python=$cache/venv/bin/python
     [ "$(cat "$cache/requirements" 2>/dev/null)" != "$*" ] || return 0
     python3 -m venv "$cache/venv"
-    "$python" -m pip install -q "$@"
+    "$python" -m pip install -q --no-compile "$@"
     echo "$*" >"$cache/requirements"
 }
 
