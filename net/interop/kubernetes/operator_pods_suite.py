@@ -48,7 +48,11 @@ def shared():
 
 
 def status(space):
-    return json.loads(klamm(space, "cluster", "status", "-o", "json").stdout)
+    def ask():
+        done = klamm(space, "cluster", "status", "-o", "json", code=None)
+        return done.returncode == 0 and json.loads(done.stdout)
+
+    return cluster().wait(ask, "the cluster has an active controller")
 
 
 def pods(space):
@@ -148,9 +152,9 @@ def renewal():
     space, name = shared(), "my-cluster-cluster-ca-cert"
     old, before = space.secret(name), uids(space)
     space.kubectl("annotate", f"secret/{name}", "strimzi.io/force-renew=true")
-    space.patch(KAFKA, {"clusterCa": {"validityDays": 400}, "kafka": {"rack": None}})
+    cluster().wait(lambda: not before & uids(space), "every node has restarted")
     space.until(KAFKA, "Ready")
-    true(space.secret(name)["ca.crt"] != old["ca.crt"] and not before & uids(space), "the CA is renewed, and every node has restarted")
+    true(space.secret(name)["ca.crt"] != old["ca.crt"], "the CA is renewed")
     store = cluster().write("old.p12", "")
     with open(store, "wb") as file:
         file.write(old["ca.p12"])
@@ -170,8 +174,7 @@ def scaling():
         cluster().wait(lambda: len(pods(space)) == count and len(status(space)["quorum"]["voters"]) == count, f"there are {count} voters")
         space.until(KAFKA, "Ready", lambda it: it["status"]["autoRebalance"]["state"] == "Idle")
         equal([broker["id"] for broker in status(space)["brokers"]], list(range(count)), "the registered brokers")
-        described = json.loads(klamm(space, "topic", "describe", "orders", "-o", "json").stdout)
-        equal({it for partition in described["partitions"] for it in partition["replicas"]}, set(range(count)), "the brokers with replicas")
+        true(all(broker["replicas"] for broker in status(space)["brokers"]), "every broker has replicas")
 
     with load(space, "scaling") as batches:
         scale(5)
@@ -255,7 +258,7 @@ def other_examples():
     space.kubectl("annotate", "pod/my-cluster-controller-3", "strimzi.io/manual-rolling-update=true")
 
     def is_replaced():
-        current = (status(space)["quorum"] or {}).get("voters", [])
+        current = status(space)["quorum"]["voters"]
         return len(current) == 3 and current[0]["directory_id"] != voters[0]["directory_id"]
 
     cluster().wait(is_replaced, "the controller votes with its new ephemeral volume")

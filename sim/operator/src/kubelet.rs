@@ -11,6 +11,9 @@ use crate::store::{Store, is_terminating, text};
 pub(crate) const BROKEN_IMAGE: &str = "klamm:broken";
 /// A node that has not stopped after this time is killed.
 const GRACE_MS: u64 = 3_000;
+/// The first few restarts take this long, as if the image had to be pulled.
+const SLOW_START_MS: u64 = 2_500;
+const SLOW_STARTS: u32 = 3;
 
 /// The node id in the name of a Pod or a claim.
 pub(crate) fn node_id(name: &str) -> i32 {
@@ -29,6 +32,7 @@ pub(crate) fn machine(stage: &Stage, id: i32) -> usize {
 pub(crate) struct Kubelet {
     /// The machines that must be down, and since when. All run at first, so their first Pod finds them started.
     stopped: BTreeMap<usize, Time>,
+    starts: u32,
 }
 
 impl Kubelet {
@@ -63,7 +67,11 @@ impl Kubelet {
         let is_new = pod["status"].is_null() || !pod["status"]["containerStatuses"].is_null();
         if is_terminating(pod) || is_new && is_broken {
             self.stopped.entry(machine).or_insert(stage.now());
-        } else if self.stopped.remove(&machine).is_some() {
+        } else if let Some(since) = self.stopped.get(&machine)
+            && (self.starts >= SLOW_STARTS || since.after_ms(SLOW_START_MS) <= stage.now())
+        {
+            self.stopped.remove(&machine);
+            self.starts += 1;
             stage.start_node(0, machine);
         }
         let (is_running, is_ready) =

@@ -51,7 +51,7 @@ const IDENTITY: CheckCode =
 const LEASE: CheckCode = CheckCode::new("LEASE", "an operator took a Lease that had not expired");
 
 const BUGS: [Bug; 6] = [
-    Bug::new("restart-unchecked", "a rollout neither waits for the previous node nor checks the ISRs"),
+    Bug::new("restart-unchecked", "a rollout neither waits for the previous node nor makes the safety check"),
     Bug::new("removed-undrained", "a broker is removed without waiting for its replicas to move"),
     Bug::new("missing-means-deleted", "a KafkaTopic that is missing from a list counts as deleted"),
     Bug::new("volumes-ignored", "a recreated Kafka gets a new cluster id"),

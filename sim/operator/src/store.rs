@@ -115,7 +115,9 @@ impl Store {
     pub(crate) fn list(&mut self, kind: &str, selector: &str, may_be_stale: bool) -> Response {
         let (mut version, mut objects) = (self.log.len(), BTreeMap::from_iter(self.all(kind)));
         if may_be_stale && self.fails(1) {
-            (version, objects) = (self.random.index(version + 1), BTreeMap::new());
+            // Often it is from before the first object, like that of an API server that has not caught up.
+            (version, objects) =
+                (self.random.index(2 * version + 1).saturating_sub(version), BTreeMap::new());
             for change in self.log[..version].iter().filter(|change| change.name.0 == kind) {
                 objects.insert(change.name.1.clone(), change.object.clone());
                 objects.retain(|name, _| !change.is_deleted || *name != change.name.1);

@@ -80,7 +80,7 @@ impl Default for Timing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Flaw {
-    /// A rollout neither waits for the previous node nor checks the ISRs.
+    /// A rollout neither waits for the previous node nor makes the safety check.
     RestartUnchecked,
     /// A KafkaTopic that is missing from a list counts as deleted.
     MissingMeansDeleted,

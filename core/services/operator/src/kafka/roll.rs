@@ -164,7 +164,7 @@ fn check(pass: &Pass, cluster: &Cluster, survey: &Survey, node: &Node) -> Flow<O
     } else if !survey.reassignments.is_empty() || is_balancing(pass, cluster)? {
         return Ok(Some("replicas are being reassigned".into()));
     }
-    Ok(survey.obstacle(node.id))
+    Ok(survey.obstacle(node.id).filter(|_| !pass.config.has(Flaw::RestartUnchecked)))
 }
 
 /// A balancer that does not respond starts no reassignment either.

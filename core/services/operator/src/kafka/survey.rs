@@ -7,13 +7,12 @@ use klamm_client::admin::{
     Reassignment,
 };
 use klamm_client::operations::quorum::Liveness;
-use klamm_client::operations::safety::{PartitionView, Reason, StopCheck};
+use klamm_client::operations::safety::{PartitionView, StopCheck};
 use klamm_common::types::TopicPartition;
 use klamm_service::Timestamp;
 use klamm_wire::{ErrorCode, Str};
 
 use crate::access::{Access, reply};
-use crate::config::Flaw;
 use crate::pass::{Flow, Pass};
 
 /// The interval between two DescribeQuorum requests.
@@ -39,8 +38,6 @@ pub(super) struct Survey {
     /// The number of topics that could not be described.
     hidden: usize,
     min_insync_replicas: BTreeMap<Str, usize>,
-    /// An injected bug.
-    ignores_partitions: bool,
 }
 
 impl Survey {
@@ -74,7 +71,6 @@ impl Survey {
             reassignments,
             topics,
             hidden,
-            ignores_partitions: pass.config.has(Flaw::RestartUnchecked),
         })
     }
 
@@ -92,8 +88,7 @@ impl Survey {
             elr: it.elr.as_deref().unwrap_or_default(),
             min_insync_replicas: self.min_insync_replicas.get(topic).copied(),
         }));
-        let is_ignored = |reason: &Reason| self.ignores_partitions && !reason.partitions().is_empty();
-        let reason = reasons.iter().find(|reason| !is_ignored(reason))?;
+        let reason = reasons.first()?;
         Some(
             reason
                 .partitions()
