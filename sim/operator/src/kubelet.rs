@@ -12,7 +12,7 @@ pub(crate) const BROKEN_IMAGE: &str = "klamm:broken";
 /// A node that has not stopped after this time is killed.
 const GRACE_MS: u64 = 3_000;
 /// The first few restarts take this long, as if the image had to be pulled.
-const SLOW_START_MS: u64 = 2_500;
+const SLOW_START_MS: u64 = 3_000;
 const SLOW_STARTS: u32 = 3;
 
 /// The node id in the name of a Pod or a claim.

@@ -39,6 +39,9 @@ const ORDERS: &str = "orders";
 /// How long the user, the faults of the API server and the crashes after writes go on after the other faults.
 const CHANGES_MS: u64 = 6_000;
 
+/// The events of the user's last change can be lost too.
+const LAST_EVENTS_MS: u64 = 1_000;
+
 const STOP: CheckCode = CheckCode::new(
     "STOP",
     "a planned restart took a partition below min.insync.replicas, or the quorum below a majority",
@@ -101,7 +104,7 @@ impl Workload for OperatorWorkload {
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         let flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| flaw);
         let calm_at = stage.faults_end().after_ms(CHANGES_MS);
-        let store = Shared::new(Store::new(stage.random("api server", 0), calm_at));
+        let store = Shared::new(Store::new(stage.random("api server", 0), calm_at.after_ms(LAST_EVENTS_MS)));
         let (etcd, credentials) = (External::new(store.clone()), External::new(Credentials::default()));
         let mut processes = vec![
             Process::new("kubelet", |_| Ticker::default()).without_faults(),

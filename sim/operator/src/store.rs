@@ -85,7 +85,7 @@ fn conflict() -> Response {
 
 impl Store {
     pub(crate) fn new(mut random: Stream, calm_at: Time) -> Self {
-        let fault_chance = *random.pick(&[0, 100_000, 300_000, 500_000]);
+        let fault_chance = *random.pick(&[100_000, 300_000, 600_000]);
         Self {
             now: Time::default(),
             log: Vec::new(),

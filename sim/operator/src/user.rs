@@ -187,16 +187,15 @@ impl User {
     fn repair(&mut self) -> String {
         let kafka = &mut self.kafka["kafka"];
         kafka["authorization"] = Value::Null;
-        if kafka["image"] == BROKEN_IMAGE {
-            kafka["image"] = "klamm:repaired".into();
-        }
+        // So each run has a complete rollout.
+        kafka["image"] = "klamm:final".into();
         let count = |select: fn(&Pool) -> bool| {
             self.pools.values().filter(|it| select(it)).map(|it| it.replicas).sum::<usize>()
         };
         if count(|pool| pool.is_broker) < BROKERS_MIN || count(|pool| pool.is_controller) == 0 {
             self.pools.values_mut().for_each(|pool| pool.replicas = pool.ids.len());
         }
-        "makes the resources valid".into()
+        "makes the resources valid, and upgrades".into()
     }
 
     fn write(&self, store: &mut Store) {
