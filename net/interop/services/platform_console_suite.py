@@ -263,7 +263,7 @@ def permissions():
 
 @check("balancer-short", limit=180)
 def balancer():
-    """A plan is previewed, executed and stopped. Then the balancer is down, and the other services are not configured."""
+    """A plan is previewed and executed. Then the balancer is down, and the other services are not configured."""
     with Platform(arguments=["--nodes", "2"]) as cluster:
         klamm("topic", "create", "orders", "--partitions", "4", "--replication-factor", "1", "-b", cluster.bootstrap)
         file = write("balancer.properties", {"execution.progress.check.interval.ms": 200})

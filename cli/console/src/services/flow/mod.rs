@@ -42,6 +42,9 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let (sampled, mut problems) = (visit.sampled()?, Vec::new());
     let connectors = read(visit, Service::Connect, "Connectors", &mut problems, connectors_with_topics);
     let queries = read(visit, Service::Sql, "Queries", &mut problems, queries::all);
+    if !sampled.now.has_all_groups || sampled.now.groups.values().any(|group| group.topics.is_none()) {
+        problems.push("Some groups or lags are missing, because their offsets could not be read.".into());
+    }
     let mut graph = Graph::of(&sampled, &connectors, &queries);
     if visit.fields.is_set("q") {
         graph.focus(|name| matches_filter(visit, name));
