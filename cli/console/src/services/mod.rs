@@ -9,6 +9,7 @@ mod json;
 mod schemas;
 mod sql;
 
+use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Response};
 use klamm_cli_base::exit::Failure;
 use klamm_core::security::acl::Operation;
@@ -99,10 +100,14 @@ fn page(title: impl AsRef<str>, body: Markup) -> ui::Page {
     ui::Page::new(title, body).asset(STYLE)
 }
 
+/// The status of a call that has failed. Scripts show its body like that of a success.
+const REFUSED: StatusCode = StatusCode::UNPROCESSABLE_ENTITY;
+
 /// The response to a script: a part of a page, or the reason why there is none.
 fn fragment(result: Result<Markup, Failure>) -> Response {
+    let status = if result.is_ok() { StatusCode::OK } else { REFUSED };
     let markup = result.unwrap_or_else(|failure| ui::notice(Tone::Bad, &ui::name(&failure.to_string())));
-    Html(markup.into_string()).into_response()
+    (status, Html(markup.into_string())).into_response()
 }
 
 /// Text of any size from a service, with its line breaks.

@@ -15,7 +15,7 @@ async function check(form) {
     const body = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, String(value)]));
     const response = await fetch(button.getAttribute("data-check") ?? "", { method: "POST", body });
     if (response.redirected) throw new Error("your session has ended; log in again in another tab");
-    if (!response.ok) throw new Error(await response.text());
+    if (!response.ok && response.status !== 422) throw new Error(await response.text());
     // The console has escaped all text in this HTML.
     verdict.innerHTML = await response.text();
   } catch (error) {

@@ -81,7 +81,7 @@ function show({ result, error, line, column, columns, rows, newestFirst }) {
 /** The events of a response. @param {Response} response @returns {AsyncGenerator<Update>} */
 async function* updates(response) {
   if (response.redirected) throw new Error("your session has ended; reload the page");
-  if (!response.ok || !response.body) throw new Error(await response.text());
+  if ((!response.ok && response.status !== 422) || !response.body) throw new Error(await response.text());
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = "", part; !(part = await reader.read()).done;) {
     const lines = (rest + part.value).split("\n");

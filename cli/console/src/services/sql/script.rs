@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Method;
+use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use klamm_cli_base::exit::{Exit, Failure};
@@ -134,12 +135,12 @@ impl Step {
 
 pub(crate) fn run(visit: &mut Visit<'_>) -> Result<Response, Failure> {
     let mut events = String::new();
-    let body = match execute(visit, &mut events) {
-        Ok(Some(query)) => query.stream(events),
-        Ok(None) => Body::from(events),
-        Err(failure) => Body::from(events + &error_event(&failure)),
+    let (status, body) = match execute(visit, &mut events) {
+        Ok(Some(query)) => (StatusCode::OK, query.stream(events)),
+        Ok(None) => (StatusCode::OK, Body::from(events)),
+        Err(failure) => (crate::services::REFUSED, Body::from(events + &error_event(&failure))),
     };
-    Ok(([(CONTENT_TYPE, "application/x-ndjson")], body).into_response())
+    Ok((status, [(CONTENT_TYPE, "application/x-ndjson")], body).into_response())
 }
 
 /// Runs all statements but a final query, which it returns.
