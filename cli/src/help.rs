@@ -286,7 +286,7 @@ pub fn shorten(command: Command) -> Command {
     let services = named(|name| SERVICES.contains(&name));
     let tools = named(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
     let mut lines = wrapped("Kafka's tools, with Kafka's flags:", &tools);
-    lines.push(format!("Services: {}. Setup: completion, manual", services.join(" ")));
+    lines.push(format!("More commands: {} completion manual", services.join(" ")));
     let codes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let codes: Vec<String> =
         codes.lines().skip(1).map(|code| format!("[{}", code.trim().replacen("  ", "] ", 1))).collect();

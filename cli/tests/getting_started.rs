@@ -39,11 +39,15 @@ fn the_readme_and_the_getting_started_page_work_in_sequence() {
     let directory = directory.path();
     let quick_start = README.split("\n## ").next().expect("the first section");
     let port = 24_000 + std::process::id() % 400 * 10;
+    let sql = format!("127.0.0.1:{}", port + 9);
     let mut broker: Option<Broker> = None;
     let mut printed = String::new();
     for line in commands(quick_start).chain(commands(PAGE)) {
         if line.starts_with("klamm serve") {
             assert_eq!(broker.take().map_or(Some(0), Broker::stop), Some(0));
+            let others =
+                ["registry", "rest", "connect", "balancer"].map(|name| format!("{name}=127.0.0.1:0"));
+            let line = line.replace("--with all", &format!("--with sql={sql},{}", others.join(",")));
             let serve = format!("exec {line} --listen 127.0.0.1:{port} -o json");
             broker = Some(Broker::spawn(bash(directory, &serve).stderr(Stdio::null())));
             continue;
@@ -53,6 +57,7 @@ fn the_readme_and_the_getting_started_page_work_in_sequence() {
         let line = line.replace("localhost:9092", address);
         let mut command =
             bash(directory, &if runs_until_stopped { format!("exec {line}") } else { line.clone() });
+        command.env("KLAMM_SQL_URL", format!("http://{sql}"));
         let mut child = command.env("KLAMM_BOOTSTRAP_SERVER", address).spawn().expect("bash runs");
         if runs_until_stopped {
             BufReader::new(child.stdout.as_mut().expect("piped")).read_line(&mut printed).expect("a record");
@@ -62,7 +67,9 @@ fn the_readme_and_the_getting_started_page_work_in_sequence() {
         assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
         printed += &String::from_utf8_lossy(&output.stdout);
     }
-    for expected in ["hello\n", "book\n", "chair\n", "table\n", "Created topic my-topic.", "payments"] {
+    for expected in
+        ["hello\n", "HELLO", "book\n", "chair\n", "table\n", "Created topic my-topic.", "payments"]
+    {
         assert!(printed.contains(expected), "{expected:?} is not in {printed}");
     }
 }
