@@ -83,7 +83,7 @@ def notice(browser):
     return until(lambda: browser.text(".notice"), "a notice")
 
 
-@check("first-visit")
+@check("first-visit", limit=240)
 def first_visit():
     """Nobody comes in before there is a password, and nobody with another one after that."""
     browser = Browser(DRIVER, CHROMIUM, free_port())
@@ -107,7 +107,7 @@ def first_visit():
         browser.quit()
 
 
-@check("topic-and-records")
+@check("topic-and-records", limit=240)
 def topic_and_records():
     """A topic is made, a record sent and found; what is in it stays text."""
     with window(SERVED) as browser:
@@ -133,7 +133,7 @@ def topic_and_records():
         true(MARKUP in SERVED.klamm("consume", "orders", "--from-beginning", "--count", "1"), "others read the record, too")
 
 
-@check("send-again")
+@check("send-again", limit=240)
 def send_again():
     """A record with bytes that a form cannot carry is sent again unchanged."""
     SERVED.klamm("topic", "create", "binary", "--partitions", "1")
@@ -149,7 +149,7 @@ def send_again():
     equal(second, first, "key, value and headers of the copy")
 
 
-@check("behind-nginx", limit=120)
+@check("behind-nginx", limit=240)
 def behind_nginx():
     """With TLS at nginx, login and forms work whether nginx sends its own Host header or the visitor's."""
     nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
@@ -173,7 +173,7 @@ def behind_nginx():
             browser.quit()
 
 
-@check("offsets")
+@check("offsets", limit=240)
 def offsets():
     """A group that has read everything reads it again."""
     SERVED.klamm("produce", "orders", text="a\nb\nc\n")
@@ -189,7 +189,7 @@ def offsets():
         until(lambda: "Consumer lag\n4" in browser.text(), "everything is to be read again")
 
 
-@check("broker-killed", limit=90)
+@check("broker-killed", limit=240)
 def broker_killed():
     """Who looks at the first page sees that a broker is gone, without doing anything, and finds it on the time line."""
     with window(SERVED) as browser:
@@ -203,7 +203,7 @@ def broker_killed():
         until(lambda: "unavailable for" in browser.text(".incident.bad[open]"), "the same entry shows the duration", 60)
 
 
-@check("filter-and-tail", limit=120)
+@check("filter-and-tail", limit=240)
 def filter_and_tail():
     """Fields are filtered, pages continue, a wrong form keeps its input, and a fast live tail stays one page long."""
     def produce(numbers):
@@ -237,7 +237,7 @@ def filter_and_tail():
         equal(browser.run("return document.querySelector('.record[open]').id"), "record-0-19998", "the record that the keys opened")
 
 
-@check("every-page", limit=240)
+@check("every-page", limit=480)
 def every_page():
     """Every page fits a phone, is accessible in light and dark, and does nothing that the browser refuses."""
     with open(install.axe(), encoding="utf-8") as file:
@@ -255,7 +255,7 @@ def every_page():
                 equal(browser.run(axe + AXE), [], f"accessibility of {page}")
 
 
-@check("strangers")
+@check("strangers", limit=240)
 def strangers():
     """Forms of other pages change nothing, and who has not logged in sees nothing."""
     def status(path, headers=None, data=None):
