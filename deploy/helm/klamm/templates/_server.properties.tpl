@@ -9,6 +9,11 @@
 {{- /* The defaults follow the controllers, not the replicas, so that scaling restarts no node. */ -}}
 {{- $factor := min 3 .Values.controllers -}}
 {{- $defaults := dict "default.replication.factor" $factor "min.insync.replicas" (min 2 $factor) -}}
+{{- $_ := set $defaults "offsets.topic.replication.factor" $factor -}}
+{{- range $topic := list "transaction.state.log" "share.coordinator.state.topic" -}}
+{{- $_ := set $defaults (print $topic ".replication.factor") $factor -}}
+{{- $_ := set $defaults (print $topic ".min.isr") (min 2 $factor) -}}
+{{- end -}}
 config.providers=env
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 cluster.id={{ .Values.clusterId | default (printf "%s/%s" .Release.Namespace $name | sha256sum | trunc 21 | printf "%sA") }}

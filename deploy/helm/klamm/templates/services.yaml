@@ -23,6 +23,17 @@
 {{- $_ := set $config (print $prefix "ssl.truststore.location") "/etc/klamm-ca/ca.crt" }}
 {{- end }}
 {{- end }}
+{{- if eq $name "connect" }}
+{{- $group := get $service.config "group.id" | default "connect-cluster" }}
+{{- $_ := set $config "group.id" $group }}
+{{- range $topic, $suffix := dict "config" "configs" "offset" "offsets" "status" "status" }}
+{{- $_ := set $config (print $topic ".storage.topic") (printf "%s-%s" (eq $group "connect-cluster" | ternary "connect" $group) $suffix) }}
+{{- $_ := set $config (print $topic ".storage.replication.factor") -1 }}
+{{- end }}
+{{- range $part := list "key" "value" }}
+{{- $_ := set $config (print $part ".converter") "org.apache.kafka.connect.json.JsonConverter" }}
+{{- end }}
+{{- end }}
 {{- $links := dict "rest" (dict "schema.registry.url" $urls.registry) "connect" (dict "klamm.schema.registry.url" $urls.registry) "sql" (dict "ksql.schema.registry.url" $urls.registry "ksql.connect.url" $urls.connect "ksql.streams.state.dir" "/var/lib/klamm/state") }}
 {{- range $key, $value := get $links $name | default dict }}
 {{- if $value }}{{ $_ := set $config $key $value }}{{ end }}
