@@ -15,7 +15,7 @@ use klamm_wire::messages::Request;
 use crate::store::NAMESPACE;
 
 pub(crate) const LEASE_MS: u32 = 2_000;
-/// One in so many writes is the last one of its process.
+/// The average number of writes after which a process crashes.
 const WRITES_PER_CRASH: u64 = 30;
 
 pub(crate) fn balancer_config() -> klamm_balancer::Config {

@@ -33,7 +33,7 @@ pub(super) fn anonymous(door: &Door) -> Asker {
     Asker { principal: Principal::anonymous(), host: door.source() }
 }
 
-/// Where brokers ask nobody, the node compares what it keeps of the password.
+/// If the brokers do not authenticate, the node checks the password against its stored credentials.
 pub(super) fn check_here(
     door: &Door,
     user: String,

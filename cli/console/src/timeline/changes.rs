@@ -12,7 +12,7 @@ use crate::auth::Right;
 use crate::fields::Fields;
 use crate::lock;
 
-/// So many changes by visitors are remembered.
+/// The maximum number of visitors' changes that are kept.
 const CHANGES_MAX: usize = 500;
 /// The longest name that Kafka's protocol carries.
 const NAME_BYTES_MAX: usize = 32 << 10;
@@ -42,7 +42,7 @@ pub(crate) fn subjects(path: &str, fields: &Fields) -> Vec<Right> {
 }
 
 impl Changes {
-    /// Somebody has changed something.
+    /// Records a user's change.
     pub(crate) fn note(&self, user: &str, sentence: &str, subjects: Vec<Right>) {
         tracing::info!(target: "klamm::console", %user, change = %sentence, "changed in the console");
         let mut changes = lock(&self.0);

@@ -84,7 +84,7 @@ fn read<T>(
     })
 }
 
-/// Each connector with the topics that it has used, as far as Connect tells them in time.
+/// Each connector with the topics that it has used, if Connect reports them in time.
 fn connectors_with_topics(connect: &Remote) -> Result<Vec<(Connector, Vec<String>)>, Failure> {
     let mut all: Vec<_> =
         Connector::all(connect)?.into_iter().map(|connector| (connector, Vec::new())).collect();

@@ -63,7 +63,7 @@ impl<'a> Subject<'a> {
         self.registry.get(&format!("{}/{number}", self.versions_path()))
     }
 
-    /// The compatibility level in effect, if the registry tells it.
+    /// The compatibility level in effect, if the registry returns it.
     fn level(&self) -> Option<String> {
         let config =
             self.registry.get(&format!("/config/{}?defaultToGlobal=true", encoded(self.name))).ok()?;
