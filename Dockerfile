@@ -10,8 +10,8 @@ COPY . /klamm
 WORKDIR /klamm
 # For `klamm --version`: docker build --build-arg KLAMM_COMMIT=$(git rev-parse --short=12 HEAD)
 ARG KLAMM_COMMIT
-RUN cargo build --release --locked -p klamm \
-    && strip target/release/klamm \
+# Without the feature `laboratory`, there is no simulator and no injected bug.
+RUN cargo build --release --locked -p klamm --no-default-features --features jemalloc,services \
     && image/root target/release/klamm /image
 
 FROM scratch

@@ -2,18 +2,14 @@
 //!
 //! Clusters are tested by `net/interop/run --only runbook`.
 
-mod broker;
-#[allow(dead_code, reason = "only a part of it is used here")]
-mod process;
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use broker::Broker;
-use process::{klamm, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, stderr};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 

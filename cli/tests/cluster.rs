@@ -1,8 +1,5 @@
 //! A cluster in one process as its users meet it: the panel, what is done to nodes, what is refused.
 
-mod process;
-mod three;
-
 use std::io::{BufRead as _, BufReader};
 use std::time::{Duration, Instant};
 
@@ -10,8 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use process::{klamm, run, stderr};
-use three::Nodes;
+use crate::process::{klamm, run, stderr};
+use crate::three::Nodes;
 
 fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let started = Instant::now();

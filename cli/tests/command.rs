@@ -1,15 +1,12 @@
 //! The command as a process: exit codes, pipes, signals, and what a broker says when it does not start.
 
-mod broker;
-mod process;
-
 use std::io::Read as _;
 use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// Goal: scripts can tell what went wrong. Source: the table at the end of `klamm --help`.
 #[test]

@@ -1,16 +1,13 @@
 //! Configuration files and variables as people have them, given to the process.
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// Ports that were free a moment ago: voters name each other's before anybody listens.
 fn ports() -> [u16; 2] {

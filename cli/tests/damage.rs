@@ -1,8 +1,5 @@
 //! A bit rots on a disk: what that costs, and what whoever runs the broker is told.
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -12,8 +9,8 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 const RECORDS: usize = 2000;
 

@@ -1,16 +1,13 @@
 //! Everyday commands while a broker of three is gone: they find the others, and say whom they wait for.
 
-mod process;
-mod three;
-
 use std::io::Write as _;
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use process::{klamm, run, stderr};
-use three::Nodes;
+use crate::process::{klamm, run, stderr};
+use crate::three::Nodes;
 
 /// Commands give up after 30 seconds. Whoever needs as long has hung, even where the machine has a lot to do.
 const HANGING: Duration = Duration::from_secs(25);

@@ -1,9 +1,5 @@
 //! The quick start of the README and then the getting-started page, run as written in one directory.
 
-mod broker;
-#[expect(dead_code, reason = "only the broker module uses it, and only in part")]
-mod process;
-
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -11,7 +7,7 @@ use std::process::{Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use broker::Broker;
+use crate::broker::Broker;
 
 const README: &str = include_str!("../../README.md");
 const PAGE: &str = include_str!("../../docs/use/getting-started.md");

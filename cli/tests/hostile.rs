@@ -2,8 +2,6 @@
 //!
 //! Reproducible: `KLAMM_FUZZ_SEED` and `KLAMM_FUZZ_ROUNDS` say which stores are tried; a failure names its round.
 
-mod process;
-
 use std::path::Path;
 
 use base64::Engine as _;
@@ -11,7 +9,7 @@ use klamm_core::Rng;
 use klamm_core::config::{ConfigError, TlsSettings};
 use tempfile::TempDir;
 
-use process::{run, stderr};
+use crate::process::{run, stderr};
 
 const ROUNDS: u64 = 5000;
 const PASSWORD: &str = "changeit";

@@ -1,8 +1,5 @@
 //! `klamm jepsen` as a process: verdicts, exit codes, pipes.
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::io::Write as _;
 use std::process::{Output, Stdio};
@@ -12,8 +9,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 const VALID: &str = r#"{"process":0,"type":"invoke","f":"send","value":[["send","x",1]]}
 {"process":0,"type":"ok","f":"send","value":[["send","x",[0,1]]]}

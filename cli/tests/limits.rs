@@ -1,9 +1,6 @@
 //! A broker that is asked for more than the system lets it have.
 #![cfg(target_os = "linux")]
 
-mod broker;
-mod process;
-
 use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -11,8 +8,8 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{run, stderr};
+use crate::broker::Broker;
+use crate::process::{run, stderr};
 
 /// Version 0 of ApiVersions, without a client id.
 const ASK: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x07\xff\xff";

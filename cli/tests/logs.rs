@@ -1,15 +1,12 @@
 //! The log of a broker: its form, its file, and how much it tells.
 
-mod broker;
-mod process;
-
 use std::fs;
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 fn ask(broker: &Broker, arguments: &[&str]) -> String {
     let output = run(&[arguments, &["--bootstrap-server", &broker.address]].concat());

@@ -1,8 +1,6 @@
 //! `klamm jepsen run --nodes`: real processes that are broken while clients work.
 #![cfg(target_os = "linux")]
 
-mod process;
-
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use process::{klamm, run, stderr};
+use crate::process::{klamm, run, stderr};
 
 /// Processes whose arguments name a file in this directory.
 fn processes_of(directory: &Path) -> Vec<String> {

@@ -5,9 +5,6 @@
 
 #![cfg(target_os = "linux")]
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -16,8 +13,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// How long a transaction that nobody ends, or a new leader, may keep others waiting after a start.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -1,16 +1,12 @@
 //! Online operations on clusters of separate processes: resizing, throttles, stop checks and disk replacement.
 
-#[allow(dead_code, reason = "these tests build their commands themselves")]
-mod process;
-mod separate;
-
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use separate::{Cluster, until};
+use crate::separate::{Cluster, until};
 
 const BOTH: &str = "broker,controller";
 

@@ -1,15 +1,12 @@
 //! Connection settings from the environment and from saved profiles.
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Output;
 
-use broker::Broker;
-use process::{klamm, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, stderr};
 
 /// An address that is refused before anything connects to it.
 const INVALID: &str = "no-port";
@@ -98,7 +95,7 @@ fn profiles_keep_their_secrets() {
 #[test]
 fn help_names_the_variables() {
     for command in ["consume", "kafka-topics"] {
-        let help = String::from_utf8(process::run(&[command, "--help"]).stdout).expect("text");
+        let help = String::from_utf8(crate::process::run(&[command, "--help"]).stdout).expect("text");
         for variable in ["KLAMM_BOOTSTRAP_SERVER", "KLAMM_COMMAND_CONFIG", "KLAMM_PROFILE"] {
             assert!(help.contains(variable), "{help}");
         }

@@ -1,6 +1,6 @@
 //! The reader of properties files against Java's own. Skipped where there is no `java` of release 17 or later.
 //!
-//! `KLAMM_PROPERTIES=/etc:/opt/kafka/config cargo test -p klamm --test properties` adds every `*.properties` below these directories.
+//! `KLAMM_PROPERTIES=/etc:/opt/kafka/config cargo test -p klamm --test integration properties` adds every `*.properties` below these directories.
 
 use std::collections::BTreeMap;
 use std::fs;

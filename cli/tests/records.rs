@@ -1,16 +1,13 @@
 //! Records from and to pipes as scripts use them: what could not be written or told is neither lost nor forgotten.
 
-mod broker;
-mod process;
-
 use std::fs::OpenOptions;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Output, Stdio};
 
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// More than a pipe holds.
 const RECORDS: usize = 20_000;

@@ -1,15 +1,13 @@
 //! What the simulator tells its users: verdicts, explanations, traces, and the examples of the documentation.
 #![cfg(feature = "laboratory")]
 
-mod process;
-
 use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use process::{klamm, run, stderr};
+use crate::process::{klamm, run, stderr};
 
 /// The output of a command line that ends without a violation, or with one.
 fn output_in(directory: &Path, line: &str) -> String {

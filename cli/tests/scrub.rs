@@ -1,8 +1,5 @@
 //! What a cluster of three notices and logs at the default level: a failed node, and a corrupt segment that no client reads.
 
-mod broker;
-mod process;
-
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -12,8 +9,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// Three nodes in one process that log JSON to a file.
 struct Cluster {

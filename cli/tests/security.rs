@@ -1,7 +1,5 @@
 //! The page on security, done as it says.
 
-mod process;
-
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -9,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use process::{run, stderr};
+use crate::process::{run, stderr};
 
 const PAGE: &str = include_str!("../../docs/operate/security.md");
 

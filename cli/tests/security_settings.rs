@@ -1,8 +1,5 @@
 //! A security setting is honoured or stops the start, wherever it comes from.
 
-mod broker;
-mod process;
-
 use std::fs;
 use std::net::TcpListener;
 use std::process::{Command, Output};
@@ -10,8 +7,8 @@ use std::process::{Command, Output};
 use klamm_core::security::jaas::{KERBEROS, OAUTHBEARER, PLAIN, SCRAM};
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// A node with the SASL listeners MAIN and OUTSIDE.
 struct Node {

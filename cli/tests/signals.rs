@@ -1,8 +1,5 @@
 //! SIGINT, SIGTERM and SIGHUP stop client commands cleanly.
 
-mod broker;
-mod process;
-
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, Command, Stdio};
 
@@ -10,8 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{run, stderr};
+use crate::broker::Broker;
+use crate::process::{run, stderr};
 
 const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
 

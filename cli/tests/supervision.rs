@@ -1,8 +1,5 @@
 //! `klamm serve` under systemd and in containers.
 
-mod broker;
-mod process;
-
 use std::io::Read as _;
 use std::net::TcpListener;
 use std::os::unix::net::UnixDatagram;
@@ -12,8 +9,8 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{klamm, run, stderr};
+use crate::broker::Broker;
+use crate::process::{klamm, run, stderr};
 
 /// Goal: systemd and a health check see when a node is ready; SIGHUP stops it cleanly, except under `nohup`.
 #[test]

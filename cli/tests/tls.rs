@@ -1,7 +1,5 @@
 //! Certificates and stores through the binary, without Java: trust, the checks at start, and dynamic changes.
 
-mod process;
-
 use std::fs::File;
 use std::net::TcpListener;
 use std::process::{Child, Command, Output, Stdio};
@@ -13,7 +11,7 @@ use rcgen::{
 };
 use tempfile::TempDir;
 
-use process::{run, stderr};
+use crate::process::{run, stderr};
 
 /// Keys and certificates as PEM files: `NAME.crt`, and `NAME.pem` with the key.
 struct Files(TempDir);

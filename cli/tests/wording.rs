@@ -1,15 +1,12 @@
 //! Text for people: no Rust debug output in help, errors or results, and every alias works like its released name.
 
-mod broker;
-mod process;
-
 use clap::{Command, CommandFactory as _, Parser as _};
 use klamm_cli::Klamm;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use broker::Broker;
-use process::{run, stderr};
+use crate::broker::Broker;
+use crate::process::{run, stderr};
 
 /// The first line that looks like `{:?}` of a struct, a tuple variant, an option or a short duration.
 fn debug_output(text: &str) -> Option<&str> {

@@ -2,11 +2,8 @@
 //!
 //! Clients are told apart by their addresses: the administrator has all rights at one, and a stranger none at another.
 
-#[allow(dead_code, reason = "it belongs to the tests of klamm-wire, which use all of it")]
-#[path = "../wire/tests/messages/sample.rs"]
-mod sample;
-mod support;
-
+use crate::sample::{Random, Sampler, Values, schemas};
+use crate::support::{Broker, batch, fetch, produce};
 use bytes::{Bytes, BytesMut};
 use klamm_core::config::Config;
 use klamm_core::edge::{ConnId, Input, ListenerKind, encode_reply, parse_request};
@@ -19,8 +16,6 @@ use klamm_wire::frame::request_header_version;
 use klamm_wire::messages::*;
 use klamm_wire::{ApiKey, ErrorCode, Str};
 use klamm_wire_generator::schema::{Kind, Schema};
-use sample::{Random, Sampler, Values, schemas};
-use support::{Broker, batch, fetch, produce};
 
 const ADMINISTRATOR: &str = "10.0.0.1";
 const STRANGER: &str = "10.0.0.9";

@@ -1,7 +1,6 @@
 //! One node over a disk in memory: what clients can rely on, request by request.
 
-mod support;
-
+use crate::support::{Broker, batch, fetch, produce};
 use bytes::Bytes;
 use klamm_core::config::{Config, TopicConfig};
 use klamm_core::event::Reason;
@@ -16,7 +15,6 @@ use klamm_wire::messages::{
     DescribeAclsRequest, DescribeClientQuotasRequest, DescribeUserScramCredentialsRequest, FetchRequest,
     FindCoordinatorRequest, Response, SaslHandshakeRequest,
 };
-use support::{Broker, batch, fetch, produce};
 
 fn config() -> Config {
     Config { group_initial_rebalance_delay_ms: 0, ..Config::default() }
@@ -310,7 +308,7 @@ fn a_directory_that_has_lost_its_metadata_is_refused() {
     broker.stop();
     let metadata = |file: &klamm_core::disk::Path| file.name.starts_with("__cluster_metadata-0/");
     let segment = |file: &klamm_core::disk::Path| metadata(file) && file.name.ends_with(".log");
-    let topic = |disk: &support::MemoryDisk| -> Vec<_> {
+    let topic = |disk: &crate::support::MemoryDisk| -> Vec<_> {
         disk.files
             .iter()
             .filter(|(file, _)| file.name.starts_with("t-0/"))
@@ -368,7 +366,7 @@ fn a_log_that_does_not_say_whose_it_is_is_left_alone() {
         for disk in [gone, rotten] {
             let again = Broker::on(config(), disk);
             assert_eq!(matches!(again.halted, Some(Reason::Refused(_))), is_refused, "{topic}");
-            let records = |disk: &support::MemoryDisk| -> usize {
+            let records = |disk: &crate::support::MemoryDisk| -> usize {
                 disk.files
                     .iter()
                     .filter(|(file, _)| file.name.starts_with("full-0/0"))

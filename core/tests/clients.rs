@@ -1,11 +1,9 @@
 //! Client machines against the node: what producers, consumers and admin clients promise their owners.
 
-#[path = "support/link.rs"]
-mod link;
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::link::{Fault, Link, Timed, pass};
+use crate::support::Broker;
 use bytes::Bytes;
 use klamm_client::ClusterConfig;
 use klamm_client::admin::{
@@ -26,8 +24,6 @@ use klamm_core::types::TopicPartition;
 use klamm_wire::batch::Codec;
 use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode};
-use link::{Fault, Link, Timed, pass};
-use support::Broker;
 
 fn broker() -> Broker {
     Broker::new(Config { group_initial_rebalance_delay_ms: 0, ..Config::default() })

@@ -1,9 +1,8 @@
 //! One node with several log directories: where partitions lie, and what is left when a directory fails.
 
-mod support;
-
 use std::collections::BTreeMap;
 
+use crate::support::{Broker, MemoryDisk, batch, fetch, produce};
 use klamm_core::config::Config;
 use klamm_core::disk::{DirIndex, DiskErrorKind, DiskOp, LogOp, Owner, Path};
 use klamm_core::edge::Input;
@@ -20,7 +19,6 @@ use klamm_wire::messages::{
     AlterReplicaLogDirsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
     DescribeLogDirsRequest, IncrementalAlterConfigsRequest, Response,
 };
-use support::{Broker, MemoryDisk, batch, fetch, produce};
 
 fn config(log_dirs: DirIndex) -> Config {
     let log_dir_names = (0..log_dirs).map(|dir| format!("/{dir}").into()).collect();

@@ -1,14 +1,12 @@
 //! The work of a node stays bounded however much else it holds. Work is counted in disk operations and bytes.
 
-mod support;
-
+use crate::support::{Broker, batch, produce};
 use klamm_core::config::{Config, FlushPolicy};
 use klamm_core::disk::{DiskOp, DiskStep, LogOp, Owner};
 use klamm_core::edge::ConnId;
 use klamm_core::event::Event;
 use klamm_wire::messages::create_topics_request::CreatableTopic;
 use klamm_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest};
-use support::{Broker, batch, produce};
 
 /// Performs the disk operations that follow from `act`, and returns them in order.
 fn operations(broker: &mut Broker, act: impl FnOnce(&mut Broker)) -> Vec<DiskOp> {

@@ -2,11 +2,8 @@
 //!
 //! Reproducible: `KLAMM_FUZZ_SEED` and `KLAMM_FUZZ_ROUNDS` say which requests are sent; a failure names its round.
 
-#[allow(dead_code, reason = "it belongs to the tests of klamm-wire, which use all of it")]
-#[path = "../wire/tests/messages/sample.rs"]
-mod sample;
-mod support;
-
+use crate::sample::{Random, Sampler, Values, mutate, schemas};
+use crate::support::{Broker, batch, fetch, produce};
 use bytes::{Bytes, BytesMut};
 use klamm_core::config::{Config, MechanismConfig, SecurityProtocol};
 use klamm_core::edge::{ConnId, Input, ListenerKind, Request, encode_reply, parse_request, token_request};
@@ -19,8 +16,6 @@ use klamm_wire::frame::{RequestHeader, encode_request, request_header_version};
 use klamm_wire::messages::{Response, SaslAuthenticateRequest, SaslHandshakeRequest};
 use klamm_wire::{ApiKey, ErrorCode, Secret};
 use klamm_wire_generator::schema::{Kind, Schema};
-use sample::{Random, Sampler, Values, mutate, schemas};
-use support::{Broker, batch, fetch, produce};
 
 const ROUNDS: u64 = 3000;
 /// Of the bytes that compressed records may become; small, so that the bound is met.

@@ -1,9 +1,7 @@
 //! Logins of clients: by each mechanism, right and wrong, with new headers and old ones, and for as long as they last.
 
-#[path = "support/link.rs"]
-mod link;
-mod support;
-
+use crate::link::{Link, pass};
+use crate::support::Broker;
 use bytes::Bytes;
 use klamm_client::ClusterConfig;
 use klamm_client::admin::{
@@ -23,8 +21,6 @@ use klamm_wire::messages::{
     DescribeConfigsRequest, MetadataRequest, Request, Response, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 use klamm_wire::{ErrorCode, Secret};
-use link::{Link, pass};
-use support::Broker;
 
 const KEY: TokenKey = TokenKey(Secret(Bytes::from_static(b"token-secret")));
 const SHA_256: Mechanism = Mechanism::Scram(Scram::Sha256);

@@ -1,7 +1,6 @@
 //! One node that is asked for more partitions than it opens at a time.
 
-mod support;
-
+use crate::support::Broker;
 use klamm_core::config::Config;
 use klamm_core::disk::Owner;
 use klamm_core::edge::ConnId;
@@ -9,7 +8,6 @@ use klamm_core::types::METADATA_PARTITION;
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::create_topics_request::CreatableTopic;
 use klamm_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest, Response};
-use support::Broker;
 
 const AT_ONCE: u32 = 3;
 

@@ -1,9 +1,8 @@
 //! Who takes more than its quota is told to wait, and waits.
 
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{Broker, batch, fetch, produce};
 use klamm_core::config::Config;
 use klamm_core::edge::{CloseReason, Input};
 use klamm_core::quota::{CONNECTED, CONSUMED, MUTATED, PRODUCED, WORKED};
@@ -13,7 +12,6 @@ use klamm_wire::messages::{
     AlterClientQuotasRequest, CreateTopicsRequest, DescribeClientQuotasRequest, Response,
 };
 use klamm_wire::{ErrorCode, Str};
-use support::{Broker, batch, fetch, produce};
 
 fn quota(entity: &[(&str, Option<&str>)], key: &str, value: Option<f64>) -> AlterClientQuotasRequest {
     let part = |(entity_type, name): &(&str, Option<&str>)| EntityData {

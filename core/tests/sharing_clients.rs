@@ -1,11 +1,9 @@
 //! Share consumers against the node: what the members of a share group promise their owners.
 
-#[path = "support/link.rs"]
-mod link;
-mod support;
-
 use std::collections::BTreeSet;
 
+use crate::link::{Fault, Link, pass};
+use crate::support::Broker;
 use bytes::Bytes;
 use klamm_client::ClusterConfig;
 use klamm_client::admin::{
@@ -18,8 +16,6 @@ use klamm_core::Rng;
 use klamm_core::config::Config;
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ApiKey, ErrorCode};
-use link::{Fault, Link, pass};
-use support::Broker;
 
 /// A broker with a topic of two partitions, whose group `g` begins at the first record, and records `0`, `1`, ... in it.
 fn broker_with(records: u64) -> Broker {

@@ -1,11 +1,9 @@
 //! Client machines with transactions against the node: what shows, what does not, and what is processed once.
 
-#[path = "support/link.rs"]
-mod link;
-mod support;
-
 use std::collections::BTreeMap;
 
+use crate::link::{Fault, Link, pass};
+use crate::support::Broker;
 use bytes::Bytes;
 use klamm_client::ClusterConfig;
 use klamm_client::admin::{Admin, AdminCall, AdminCommand, AdminOutcome, CallId, NewTopic};
@@ -21,8 +19,6 @@ use klamm_core::config::Config;
 use klamm_core::types::TopicPartition;
 use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode};
-use link::{Fault, Link, pass};
-use support::Broker;
 
 /// What a transaction of either protocol asks.
 const STEPS: [ApiKey; 7] = [

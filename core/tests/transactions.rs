@@ -1,7 +1,6 @@
 //! Transactions on one node over a disk in memory: coordinator, partitions and groups together.
 
-mod support;
-
+use crate::support::{Broker, fetch, produce};
 use bytes::Bytes;
 use klamm_core::config::Config;
 use klamm_core::disk::{LogOp, Owner};
@@ -18,7 +17,6 @@ use klamm_wire::messages::{
     OffsetCommitRequest, OffsetFetchRequest, Response, TxnOffsetCommitRequest,
 };
 use klamm_wire::{ErrorCode, Str};
-use support::{Broker, fetch, produce};
 
 const ID: &str = "payments";
 const GROUP: &str = "g";

@@ -3,12 +3,10 @@
 //! `published_cases.rs` has those that Jepsen's own tests describe; here stand the near misses to them, and both for what
 //! goes beyond.
 
-mod story;
-
+use crate::story::{allowed, found, judge, judge_with, violations, words};
 use klamm_jepsen::contract::{Acks, Circumstances, Fault, Flush};
 use klamm_jepsen::verdict::Rules;
 use klamm_jepsen::{Anomaly, Options, Verdict};
-use story::{allowed, found, judge, judge_with, violations, words};
 
 /// a and b are sent to x and read: to be followed by what a test is about.
 const AB: &str = "0 invoke send [[:send :x :a]]

@@ -1,11 +1,9 @@
 //! Memory is bounded: what is settled is forgotten, and no wrong verdict comes of it.
 
-mod story;
-
 use std::fmt::Write as _;
 
+use crate::story::{judge_with, violations};
 use klamm_jepsen::{Anomaly, Bounds, Options, Verdict};
-use story::{judge_with, violations};
 
 fn judge(story: &str, records: usize) -> Verdict {
     let bounds = Bounds { records, ..Bounds::default() };

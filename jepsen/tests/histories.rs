@@ -1,11 +1,9 @@
 //! Histories as text: both notations say the same, mistakes are told by line and column, and no bytes do harm.
 
-mod story;
-
+use crate::story::{events, read};
 use klamm_jepsen::history::{Atom, Function, Kind, Op, ReadError, Reader, Record, Step, Syntax};
 use klamm_jepsen::history::{write_edn, write_json};
 use klamm_jepsen::{Checker, Options};
-use story::{events, read};
 
 /// A bit of everything a history can say.
 const EVERYTHING: &str = r#"

@@ -1,11 +1,9 @@
 //! Clients of a cluster that does everything right, at random: nothing is ever wrong with their histories. And of a
 //! cluster that does one thing wrong: that is found.
 
-mod story;
-
+use crate::story::violations;
 use klamm_jepsen::history::{Function, Kind, Op, Record};
 use klamm_jepsen::{Anomaly, Bounds, Checker, Options, Verdict};
-use story::violations;
 
 const KEYS: usize = 3;
 

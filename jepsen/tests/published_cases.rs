@@ -2,11 +2,9 @@
 //!
 //! Source: `jepsen/test/jepsen/tests/kafka_test.clj`. The histories are written from what those cases describe.
 
-mod story;
-
+use crate::story::{found, judge, words};
 use klamm_jepsen::verdict::Finding;
 use klamm_jepsen::{Anomaly, Options, Verdict};
-use story::{found, judge, words};
 
 fn skips(verdict: &Verdict, anomaly: Anomaly) -> Vec<String> {
     found(verdict, anomaly, |it| {
@@ -373,13 +371,13 @@ fn polls_of_failed_transactions_show_duplicates() {
 fn a_history_without_sends_and_polls_is_not_valid() {
     let verdict = judge("0 invoke assign [:x]\n 0 ok assign [:x]");
     assert!(!verdict.is_valid());
-    assert_eq!(story::violations(&verdict), ["empty-history"]);
+    assert_eq!(crate::story::violations(&verdict), ["empty-history"]);
 }
 
 /// Two records are acknowledged; the polls come to see one of them, then both.
 #[test]
 fn acknowledged_records_are_unseen_until_they_are_polled() {
-    let events = story::events(
+    let events = crate::story::events(
         "0 invoke poll [[:poll]]
          0 ok     poll [[:poll {}]]
          0 invoke send [[:send :x :a] [:send :x :b]]
@@ -470,7 +468,7 @@ fn pairs_of(verdict: &Verdict) -> Vec<String> {
 /// the numbers of the events.
 #[test]
 fn the_longest_lag_is_that_of_the_stalest_poll() {
-    let mut events = story::events(
+    let mut events = crate::story::events(
         "0 invoke assign [:x]
          0 ok     assign [:x]
          0 invoke poll [[:poll]]

@@ -13,6 +13,8 @@ use serde_json::Value;
 pub(crate) struct Broker {
     process: Child,
     pub(crate) address: String,
+    /// What it printed when it was ready.
+    pub(crate) panel: Value,
 }
 
 impl Broker {
@@ -29,7 +31,7 @@ impl Broker {
         BufReader::new(process.stdout.as_mut().expect("piped")).read_line(&mut line).expect("it is ready");
         let panel: Value = serde_json::from_str(&line).expect("one JSON object");
         let address = panel["address"].as_str().expect("an address").to_owned();
-        Self { process, address }
+        Self { process, address, panel }
     }
 
     /// Ends it in order; returns the exit code.

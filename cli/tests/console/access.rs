@@ -1,6 +1,6 @@
 //! Logins and ACLs.
 
-use crate::rig::{Broker, FIRST, PLAINTEXT, until};
+use super::rig::{Broker, FIRST, PLAINTEXT, until};
 
 const ACLS: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
 

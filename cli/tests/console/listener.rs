@@ -8,7 +8,7 @@ use klamm_net::{Platform as _, TokioPlatform};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use crate::rig::{Broker, FIRST, PATIENCE, PLAINTEXT, Reply, Visitor, configure, run};
+use super::rig::{Broker, FIRST, PATIENCE, PLAINTEXT, Reply, Visitor, configure, run};
 
 fn https(broker: &Broker, address: &str, request: &str) -> Reply {
     let ca = broker.directory.path().join("certificates/ca.pem").display().to_string();

@@ -7,7 +7,7 @@ use klamm_client::producer::{
 };
 use serde_json::Value;
 
-use crate::rig::{Broker, PLAINTEXT, Visitor, between};
+use super::rig::{Broker, PLAINTEXT, Visitor, between};
 
 fn produce(broker: &Broker, record: ProducerRecord) {
     let options = ClusterOptions::of(broker.field("address"));

@@ -27,7 +27,6 @@
 extern crate alloc;
 
 pub mod admin;
-mod backoff;
 pub mod cluster;
 pub mod consumer;
 pub mod error;

@@ -8,6 +8,7 @@ extern crate alloc;
 #[cfg(feature = "flaws")]
 extern crate std;
 
+mod backoff;
 pub mod config;
 pub mod epochs;
 pub mod files;
@@ -21,3 +22,6 @@ pub mod security;
 pub mod sorted;
 pub mod time;
 pub mod types;
+
+#[doc(hidden)]
+pub use backoff::Backoff;

@@ -100,6 +100,7 @@ mod definition;
 mod edge;
 mod event;
 mod exchange;
+mod isolation;
 mod metrics;
 mod store;
 
@@ -107,6 +108,8 @@ use std::fmt::Debug;
 
 pub use bytes::Bytes;
 pub use http;
+#[doc(hidden)]
+pub use klamm_common::Backoff;
 pub use klamm_common::rng::Rng;
 pub use klamm_common::security::Principal;
 pub use klamm_common::time::{Now, Timestamp};
@@ -121,6 +124,8 @@ pub use event::{Event, Level, Value};
 pub use exchange::{
     Body, Caller, CloseReason, HttpEffect, HttpInput, Proof, RequestHead, ResponseHead, Route,
 };
+#[doc(hidden)]
+pub use isolation::{Panic, isolate};
 pub use metrics::{Histogram, Metrics};
 pub use store::{Direction, KeyRange, MemoryStore, Store, StoreError};
 

@@ -12,8 +12,8 @@ use klamm_core::Rng;
 use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode};
 
+use super::rig::*;
 use crate::link::{Fault, Link, pass};
-use crate::rig::*;
 use crate::support::Broker;
 
 fn assigned(broker: &mut Broker, partitions: i32, options: ConsumerOptions) -> Member {

@@ -13,8 +13,8 @@ use klamm_client::{ClusterConfig, Metadata};
 use klamm_core::Rng;
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
+use super::rig::*;
 use crate::link::{Fault, Link, pass};
-use crate::rig::*;
 use crate::support::Broker;
 
 /// Members send a name. The owner of the group's leader elects one.

@@ -12,8 +12,8 @@ use klamm_core::Rng;
 use klamm_core::types::TopicPartition;
 use klamm_wire::ApiKey;
 
+use super::rig::*;
 use crate::link::{Fault, Link, pass};
-use crate::rig::*;
 
 fn reports(producer: &mut Link<ExtendedProducer>) -> Vec<BatchReport> {
     let events = producer.outcomes.drain(..);

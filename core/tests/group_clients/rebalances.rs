@@ -14,8 +14,8 @@ use klamm_core::types::TopicPartition;
 use klamm_wire::messages::Response;
 use klamm_wire::{ApiKey, ErrorCode, Str};
 
+use super::rig::*;
 use crate::link::{Fault, Link, pass};
-use crate::rig::*;
 use crate::support::Broker;
 
 #[test]

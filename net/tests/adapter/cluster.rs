@@ -12,8 +12,8 @@ use klamm_net::{Limits, StartError, TokioPlatform};
 use klamm_wire::messages::ApiVersionsRequest;
 use tokio::time::timeout;
 
-use crate::requests::{PRODUCE, create_topic, produce, produced, read_all};
-use crate::rig::connect;
+use super::requests::{PRODUCE, create_topic, produce, produced, read_all};
+use super::rig::connect;
 
 /// How long a test waits for what has to come; nothing is said by it about how long that takes.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -9,8 +9,8 @@ use klamm_wire::ErrorCode;
 use klamm_wire::messages::{DescribeLogDirsRequest, Response};
 use tempfile::TempDir;
 
-use crate::requests::{PRODUCE, create_topic, produce, produced, read_all};
-use crate::rig;
+use super::requests::{PRODUCE, create_topic, produce, produced, read_all};
+use super::rig;
 
 type Connection = BrokerConnection<TokioPlatform>;
 

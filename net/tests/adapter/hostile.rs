@@ -14,10 +14,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 
-use crate::fake::{Fake, answer, silence};
-use crate::pipes::Pipes;
-use crate::requests::{PRODUCE, create_topic, produce, produced, read_all};
-use crate::rig::{Rig, config};
+use super::fake::{Fake, answer, silence};
+use super::pipes::Pipes;
+use super::requests::{PRODUCE, create_topic, produce, produced, read_all};
+use super::rig::{Rig, config};
 use klamm_net::Platform as _;
 
 fn api_versions_frame(correlation_id: i32) -> Vec<u8> {
@@ -120,7 +120,7 @@ async fn connections_above_the_limit_are_closed() {
     config.limits.connections = 1;
     let server = Server::start(TokioPlatform::current(), config).await.expect("it starts");
     let port = server.addresses()[0].port();
-    let mut first = crate::rig::connect(&TokioPlatform::current(), port).await;
+    let mut first = super::rig::connect(&TokioPlatform::current(), port).await;
     create_topic(&mut first, "t").await;
     let mut second = TcpStream::connect(("127.0.0.1", port)).await.expect("the system accepts it");
     assert_eq!(rest(&mut second).await, b"");
@@ -156,11 +156,11 @@ async fn requests_of_all_connections_have_one_bound() {
     let port = server.addresses()[0].port();
     let mut producers = Vec::new();
     for _ in 0..8 {
-        let mut producer = crate::rig::connect(&TokioPlatform::current(), port).await;
+        let mut producer = super::rig::connect(&TokioPlatform::current(), port).await;
         producer.send(PRODUCE, &produce("t", 0, &[vec![7; 4000].into()])).await.expect("it is sent");
         producers.push(producer);
     }
-    let mut other = crate::rig::connect(&TokioPlatform::current(), port).await;
+    let mut other = super::rig::connect(&TokioPlatform::current(), port).await;
     loop {
         let response = other.call(0, ApiVersionsRequest::default()).await.expect("an answer");
         let Response::ApiVersions(response) = response else { panic!("the answer to another request") };
@@ -182,7 +182,7 @@ async fn a_sender_that_stands_still_does_not_keep_others_waiting() {
     let port = server.addresses()[0].port();
     let mut slow = TcpStream::connect(("127.0.0.1", port)).await.expect("a connection");
     slow.write_all(b"\0\x50\0\0\0\0\0\x0c").await.expect("5 MB of a produce are announced");
-    let mut producer = crate::rig::connect(&TokioPlatform::current(), port).await;
+    let mut producer = super::rig::connect(&TokioPlatform::current(), port).await;
     create_topic(&mut producer, "t").await;
     let large: Vec<_> = (0..4).map(|_| vec![7; 700_000].into()).collect();
     // Too large for the topic, which only a request that was read whole can be told.

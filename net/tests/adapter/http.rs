@@ -5,7 +5,7 @@ use klamm_net::{Server, StartError, TokioPlatform};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::rig::config;
+use super::rig::config;
 
 fn at(port: u16) -> Option<Address> {
     Some(Address { host: "127.0.0.1".into(), port })

@@ -6,8 +6,8 @@ use std::path::Path;
 use klamm_net::{Server, StartError, TokioPlatform};
 use klamm_wire::Uuid;
 
-use crate::requests::{create_topic, read_all};
-use crate::rig::{Rig, config};
+use super::requests::{create_topic, read_all};
+use super::rig::{Rig, config};
 
 /// Every file below a directory with its content.
 fn snapshot(directory: &Path) -> Vec<(String, Vec<u8>)> {

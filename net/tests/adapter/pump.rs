@@ -14,8 +14,8 @@ use klamm_net::{Ended, Limits, Platform, Server, StartError, TokioPlatform};
 use klamm_wire::messages::ApiVersionsRequest;
 use tokio::sync::{mpsc, watch};
 
-use crate::fake::{Fake, answer};
-use crate::rig::{config, connect};
+use super::fake::{Fake, answer};
+use super::rig::{config, connect};
 
 fn pump<M: StateMachine>(
     machine: M,

@@ -12,8 +12,8 @@ use klamm_net::{Server, ServerConfig, TokioPlatform};
 use klamm_wire::messages::ApiVersionsRequest;
 use tempfile::TempDir;
 
-use crate::requests::{PRODUCE, create_topic, produce, produced, read_all};
-use crate::rig;
+use super::requests::{PRODUCE, create_topic, produce, produced, read_all};
+use super::rig;
 
 /// The commands of Kafka's documentation, with names for each of its stores: an authority, and a keystore whose certificate that has
 /// signed. `openssl x509 -req` makes one of version 1 here, as it did for most clusters there are.

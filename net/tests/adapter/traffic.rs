@@ -6,9 +6,9 @@ use bytes::Bytes;
 use klamm_net::Server;
 use klamm_wire::messages::{ApiVersionsRequest, MetadataRequest, Response};
 
-use crate::pipes::Pipes;
-use crate::requests::{FETCH, PRODUCE, create_topic, fetch, produce, produced, read_all};
-use crate::rig::{Rig, config, connect};
+use super::pipes::Pipes;
+use super::requests::{FETCH, PRODUCE, create_topic, fetch, produce, produced, read_all};
+use super::rig::{Rig, config, connect};
 
 fn value(n: usize) -> Bytes {
     format!("value {n}").into()

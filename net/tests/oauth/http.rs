@@ -6,7 +6,7 @@ use klamm_core::config::TlsSettings;
 use klamm_net::TokioPlatform;
 use klamm_net::http::{self, Client, Fetch, Proxies, Settings};
 
-use crate::issuer::{Issuer, response};
+use super::issuer::{Issuer, response};
 
 /// Names with a dot are Java's properties, the others environment variables.
 fn settings(environment: &[(&str, &str)], tls: &TlsSettings) -> Settings {

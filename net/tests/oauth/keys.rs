@@ -11,7 +11,7 @@ use klamm_net::{Limits, Platform as _, Server, ServerConfig, StartError, TokioPl
 use klamm_wire::messages::{Response, SaslAuthenticateRequest, SaslHandshakeRequest};
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 
-use crate::issuer::{Issuer, response};
+use super::issuer::{Issuer, response};
 
 /// A signing key and its id.
 struct Key(&'static str, Ed25519KeyPair);

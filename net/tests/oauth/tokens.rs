@@ -12,7 +12,7 @@ use klamm_net::tls::{ClientTls, OverTls};
 use klamm_net::{Platform as _, TokioPlatform};
 use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 
-use crate::issuer::{Issuer, openssl, response};
+use super::issuer::{Issuer, openssl, response};
 
 const SECRET: &str = "clientId=\"a\" clientSecret=\"b\"";
 

@@ -18,9 +18,9 @@ use alloc::vec::Vec;
 use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, Str};
 
-use super::backoff::Backoff;
 use super::metrics::ConnectionMetrics;
 use super::{ClientEffect, ClientInput, ClientRequest, Lane, NodeRef};
+use klamm_common::Backoff;
 use klamm_common::flaw::Flaw;
 use klamm_common::rng::Rng;
 use klamm_common::security::sasl::{Credentials, SaltedPasswords};
@@ -101,8 +101,7 @@ impl ClusterConfig {
 
     /// The waits between attempts of one request.
     pub(crate) fn retry(&self) -> Backoff {
-        let max_ms = self.retry_backoff_max_ms.max(self.retry_backoff_ms);
-        Backoff { first_ms: self.retry_backoff_ms, max_ms }
+        Backoff::new(self.retry_backoff_ms, self.retry_backoff_max_ms)
     }
 
     /// How long a connection may take to be ready after so many failures in a row.
@@ -115,8 +114,7 @@ impl ClusterConfig {
     }
 
     fn reconnect(&self) -> Backoff {
-        let max_ms = self.reconnect_backoff_max_ms.max(self.reconnect_backoff_ms);
-        Backoff { first_ms: self.reconnect_backoff_ms, max_ms }
+        Backoff::new(self.reconnect_backoff_ms, self.reconnect_backoff_max_ms)
     }
 }
 
@@ -202,7 +200,7 @@ impl<T: Clone> Cluster<T> {
 
     /// When to try again after `failures` in a row.
     pub(crate) fn retry_at(&mut self, now: Now, failures: u32) -> Timestamp {
-        self.config.retry().retry_at(now.monotonic, failures, &mut self.rng)
+        now.monotonic.after_ms(self.config.retry().delay_ms(failures, &mut self.rng))
     }
 
     /// The data connection of a broker that metadata knows.
@@ -438,7 +436,7 @@ impl<T: Clone> Cluster<T> {
         };
         self.counters.connection_failures += 1;
         let failures = connection.failures + 1;
-        let retry_at = self.config.reconnect().retry_at(now.monotonic, failures, &mut self.rng);
+        let retry_at = now.monotonic.after_ms(self.config.reconnect().delay_ms(failures, &mut self.rng));
         let lost = connection.fail(retry_at);
         // Perhaps the broker is gone, its partitions are led by another, and its groups are looked after elsewhere.
         self.refresh.want();
@@ -514,7 +512,8 @@ impl<T: Clone> Cluster<T> {
                 }
                 if self.refresh.topics().iter().any(|topic| self.metadata.usable_topic(topic).is_none()) {
                     // It may be created any moment, or is just being created.
-                    let backoff_ms = i64::from(self.config.retry().max_ms);
+                    let backoff_ms =
+                        i64::from(self.config.retry_backoff_max_ms.max(self.config.retry_backoff_ms));
                     self.refresh.expire_at(now.monotonic.after_ms(backoff_ms));
                 }
                 vec![Note::MetadataUpdated]

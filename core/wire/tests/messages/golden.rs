@@ -6,8 +6,8 @@ use bytes::Bytes;
 use klamm_wire::{group_records, messages, metadata_records, raft_records};
 use klamm_wire::{share_records, transaction_records};
 
-use crate::codec::{Codec, ours};
-use crate::sample::{is_message, schemas};
+use super::codec::{Codec, ours};
+use super::sample::{is_message, schemas};
 
 const GOLDEN: &str = include_str!("../golden/messages.txt");
 

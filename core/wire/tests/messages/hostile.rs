@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use klamm_wire_generator::schema::Schema;
 
-use crate::codec::Codec;
-use crate::memory::most_held;
-use crate::sample::{Random, Sampler, Values, mutate, schemas, uvarint};
-use crate::{golden, peer};
+use super::codec::Codec;
+use super::sample::{Random, Sampler, Values, mutate, schemas, uvarint};
+use super::{golden, peer};
 
 /// Bytes of memory per byte of frame that decoding may hold, and bytes on top.
 ///
@@ -43,7 +42,7 @@ fn sample(schema: &Schema, version: i16, seed: u64, values: Values) -> Bytes {
 }
 
 fn assert_bounded(schema: &Schema, version: i16, codec: Codec, bytes: &Bytes) {
-    let (_, held) = most_held(|| (codec.decode)(bytes.clone(), version));
+    let (_, held) = klamm_memory_cap::peak(|| (codec.decode)(bytes.clone(), version));
     let allowed = HELD_PER_BYTE * bytes.len() + HELD_ON_TOP;
     assert!(held <= allowed, "{} v{version}: {held} bytes held for {bytes:?}", schema.name);
 }

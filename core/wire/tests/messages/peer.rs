@@ -11,8 +11,8 @@ use kafka_protocol::messages as theirs;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message as _};
 use klamm_wire::{ApiKey, ErrorCode, Message, frame, messages};
 
-use crate::codec::{Codec, ours};
-use crate::sample::{Random, Sampler, Values, is_message, schemas};
+use super::codec::{Codec, ours};
+use super::sample::{Random, Sampler, Values, is_message, schemas};
 
 /// Samples per message and version.
 const SAMPLES: u64 = 25;

@@ -49,13 +49,8 @@ impl fmt::Display for Name {
 
 /// Whether this is a valid field name, symbol, or part of a full name. Like Java, this allows the letters of all scripts.
 pub(super) fn is_valid(part: &str) -> bool {
-    let ascii = |c: char| match c {
-        c if c.is_ascii() => c,
-        c if c.is_alphabetic() => 'a',
-        c if c.is_numeric() => '0',
-        _ => '-',
-    };
-    !part.contains('.') && apache_avro::schema::Name::new(part.chars().map(ascii).collect::<String>()).is_ok()
+    part.starts_with(|first: char| first.is_alphabetic() || first == '_')
+        && part.chars().all(|letter| letter.is_alphanumeric() || letter == '_')
 }
 
 /// A name that is valid for every Avro library.

@@ -3,6 +3,5 @@
 mod codec;
 mod golden;
 mod hostile;
-mod memory;
 mod peer;
 mod sample;

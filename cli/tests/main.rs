@@ -1,0 +1,36 @@
+//! The binary as its users run it.
+
+mod backup;
+mod broker;
+mod cluster;
+mod command;
+mod configuration;
+mod console;
+mod damage;
+mod dead_broker;
+mod getting_started;
+mod hostile;
+mod jepsen;
+mod kafka_flags;
+mod lab;
+mod limits;
+mod logs;
+mod nodes;
+mod older;
+mod older_platform;
+mod older_scenarios;
+mod operations;
+mod process;
+mod profiles;
+mod properties;
+mod records;
+mod reports;
+mod scrub;
+mod security;
+mod security_settings;
+mod separate;
+mod signals;
+mod supervision;
+mod three;
+mod tls;
+mod wording;
