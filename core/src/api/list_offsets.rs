@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use klamm_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use klamm_wire::messages::{ListOffsetsRequest, ListOffsetsResponse, Response};
-use klamm_wire::{ErrorCode, Uuid};
+use klamm_wire::{ErrorCode, Str, Uuid};
 
 use crate::connection::{Call, Ticket};
 use crate::cx::Cx;
@@ -14,6 +14,7 @@ use crate::log::Lookup;
 use crate::node::{Delayed, Node};
 use crate::replica::{DelayedLookup, LookupPartition, Partition, ProduceSlot};
 use crate::time::Now;
+use crate::types::{LeaderEpoch, Offset};
 
 /// Special timestamps of the protocol.
 const LATEST: i64 = -1;
@@ -22,6 +23,9 @@ const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+/// The replica id with which any replica responds. Kafka: `ListOffsetsRequest.DEBUGGING_REPLICA_ID`.
+const DEBUGGING: i32 = -2;
 
 /// First version whose answer has leader epochs.
 const EPOCHS_SINCE: i16 = 4;
@@ -61,6 +65,17 @@ pub(crate) fn handle(
                 partition_index: asked.partition_index,
                 ..ListOffsetsPartitionResponse::default()
             };
+            if request.replica_id == DEBUGGING && asked.timestamp == LATEST {
+                match log_end(node, &topic.name, asked.partition_index) {
+                    Ok((end, epoch)) if call.api_version >= EPOCHS_SINCE => {
+                        (answer.offset, answer.leader_epoch) = (end, epoch);
+                    }
+                    Ok((end, _)) => answer.offset = end,
+                    Err(code) => answer.error_code = code,
+                }
+                answers.push(answer);
+                continue;
+            }
             let checked = node.resolve(&topic.name, Uuid::ZERO, asked.partition_index).and_then(|(_, id)| {
                 let partition = node.partitions.get(&id).ok_or_else(|| node.offline.error_of(id))?;
                 partition.check_leader(asked.current_leader_epoch)?;
@@ -80,6 +95,18 @@ pub(crate) fn handle(
         lookup.response.topics.push(ListOffsetsTopicResponse { name, partitions: answers });
     }
     advance(node, now, fx, call.ticket, lookup)
+}
+
+/// The log end offset of a replica in any role, and the leader epoch of its last record (-1 without one). Together they show which
+/// replica is the most complete (KIP-966). Kafka returns the current leader epoch instead.
+fn log_end(node: &Node, topic: &Str, index: i32) -> Result<(Offset, LeaderEpoch), ErrorCode> {
+    let (_, id) = node.resolve(topic, Uuid::ZERO, index)?;
+    let log = &node.partitions.get(&id).ok_or_else(|| node.offline.error_of(id))?.log;
+    if !log.is_loaded() {
+        return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    }
+    let end = log.log_end_offset();
+    Ok((end, log.epoch_of(end - 1).unwrap_or(-1)))
 }
 
 /// The disk has answered: looks again.

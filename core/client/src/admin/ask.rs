@@ -101,6 +101,8 @@ pub(super) enum Ask {
     CommitOffsets(Str, BTreeMap<TopicPartition, Offset>),
     DeleteOffsets(Str, BTreeSet<TopicPartition>),
     ListOffsets(Option<NodeRef>, BTreeMap<TopicPartition, i64>),
+    /// Of the replicas on one broker, whether or not they lead.
+    ListReplicaOffsets(BrokerId, BTreeMap<TopicPartition, i64>),
     DeleteRecords(Option<NodeRef>, BTreeMap<TopicPartition, Offset>),
     DescribeLogDirs(Option<BrokerId>),
     AlterReplicaLogDirs(BrokerId, BTreeMap<TopicPartition, Str>),
@@ -301,6 +303,7 @@ impl Ask {
             Self::ListGroups(Some(broker))
             | Self::DescribeLogDirs(Some(broker))
             | Self::AlterReplicaLogDirs(broker, _)
+            | Self::ListReplicaOffsets(broker, _)
             | Self::DescribeApis(Some(broker))
             | Self::ListTransactions(Some(broker), _)
             | Self::DescribeProducers(Some(broker), _) => Route::Broker(*broker),
@@ -347,7 +350,7 @@ impl Ask {
             Self::FetchOffsets(_) => ApiKey::OffsetFetch,
             Self::CommitOffsets(..) => ApiKey::OffsetCommit,
             Self::DeleteOffsets(..) => ApiKey::OffsetDelete,
-            Self::ListOffsets(..) => ApiKey::ListOffsets,
+            Self::ListOffsets(..) | Self::ListReplicaOffsets(..) => ApiKey::ListOffsets,
             Self::DeleteRecords(..) => ApiKey::DeleteRecords,
             Self::DescribeLogDirs(_) => ApiKey::DescribeLogDirs,
             Self::AlterReplicaLogDirs(..) => ApiKey::AlterReplicaLogDirs,
@@ -388,6 +391,21 @@ impl Ask {
             Self::AbortTransaction(..) => 1,
             _ => i16::MAX,
         }
+    }
+
+    /// The part of the reply for an ask whose coordinator or leader cannot be found, if its call has a result for each item.
+    pub(super) fn refusal(&self, code: ErrorCode) -> Option<AdminReply> {
+        Some(match self {
+            Self::DescribeGroup(group) | Self::DescribeConsumerGroup(group) => {
+                AdminReply::GroupDescriptions([(group.clone(), Err(code.into()))].into())
+            }
+            Self::DeleteGroup(group) => AdminReply::Done([(group.clone(), Err(code.into()))].into()),
+            Self::DescribeTransaction(id) => {
+                AdminReply::TransactionDescriptions([(id.clone(), Err(code.into()))].into())
+            }
+            Self::DescribeProducers(_, name) => AdminReply::Producers([(name.clone(), Err(code))].into()),
+            _ => return None,
+        })
     }
 
     /// What to ask instead if the broker does not offer the API.
@@ -457,7 +475,8 @@ impl Ask {
             Self::FetchOffsets(group) => offsets::fetch_request(group, version)?,
             Self::CommitOffsets(group, wanted) => offsets::commit_request(group, wanted),
             Self::DeleteOffsets(group, partitions) => offsets::forget_request(group, partitions),
-            Self::ListOffsets(_, timestamps) => offsets::list_request(timestamps),
+            Self::ListOffsets(_, timestamps) => offsets::list_request(offsets::CLIENT, timestamps),
+            Self::ListReplicaOffsets(_, timestamps) => offsets::list_request(offsets::DEBUGGING, timestamps),
             Self::DeleteRecords(_, wanted) => offsets::delete_records_request(wanted, timeout_ms),
             Self::DescribeLogDirs(_) => cluster::log_dirs_request(),
             Self::AlterReplicaLogDirs(_, wanted) => cluster::alter_log_dirs_request(wanted),

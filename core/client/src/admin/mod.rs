@@ -32,6 +32,7 @@ use super::cluster::{CONTROLLERS, Cluster, Coordinated, Note};
 use super::{ClientEffect, ClientInput, ClientMachine, ClusterConfig, ErrorClass, Lane, Metadata, NodeRef};
 use klamm_common::rng::Rng;
 use klamm_common::time::{Now, Timestamp};
+use klamm_common::types::BrokerId;
 
 use ask::{Absorbed, Ask, Route};
 pub use call::{
@@ -108,6 +109,8 @@ const ABSENCES_MAX: u32 = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Pending {
     call: CallId,
+    /// [`Running::serial`] of that call.
+    serial: u64,
     ask: Ask,
     failures: u32,
     retry_at: Timestamp,
@@ -118,6 +121,8 @@ struct Pending {
 /// A call that is being worked on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Running {
+    /// Distinguishes it from an ended call with the same id, whose responses may still arrive.
+    serial: u64,
     deadline: Timestamp,
     /// Asks waiting or in flight.
     open: usize,
@@ -134,6 +139,9 @@ pub struct Admin {
     waiting: VecDeque<Pending>,
     /// When those that were due have been tried last.
     tried_at: Timestamp,
+    next_serial: u64,
+    /// See [`Admin::for_replicas_of`].
+    replicas_of: Option<BrokerId>,
     closed: bool,
 }
 
@@ -147,8 +155,18 @@ impl Admin {
             running: BTreeMap::new(),
             waiting: VecDeque::new(),
             tried_at: Timestamp::default(),
+            next_serial: 0,
+            replicas_of: None,
             closed: false,
         }
+    }
+
+    /// Makes [`AdminCall::ListOffsets`] read the replicas of this broker, whether or not they lead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_replicas_of(mut self, broker: BrokerId) -> Self {
+        self.replicas_of = Some(broker);
+        self
     }
 
     /// What is known of the cluster.
@@ -168,8 +186,16 @@ impl Admin {
                     fx.push(ClientEffect::Outcome(AdminOutcome::Done(id, Err(AdminError::Closed))));
                     return;
                 }
-                let asks = Ask::for_call(&call);
+                let asks = match (&call, self.replicas_of) {
+                    (AdminCall::ListOffsets(timestamps), Some(broker)) => {
+                        alloc::vec![Ask::ListReplicaOffsets(broker, timestamps.clone())]
+                    }
+                    _ => Ask::for_call(&call),
+                };
+                let serial = self.next_serial;
+                self.next_serial += 1;
                 let running = Running {
+                    serial,
                     deadline: now.monotonic.after_ms(i64::from(self.timeout_ms)),
                     open: asks.len(),
                     reply: AdminReply::empty(&call),
@@ -179,7 +205,8 @@ impl Admin {
                 assert!(double.is_none(), "two calls at a time need two names");
                 for ask in asks {
                     let retry_at = Timestamp::default();
-                    let pending = Pending { call: id, ask, failures: 0, retry_at, is_doubtful: false };
+                    let pending =
+                        Pending { call: id, serial, ask, failures: 0, retry_at, is_doubtful: false };
                     self.waiting.push_back(pending);
                 }
                 self.maybe_finish(id, fx);
@@ -202,6 +229,11 @@ impl Admin {
         }
     }
 
+    /// Whether the call of an ask has not ended. Any of its asks can end it, while others wait or are in flight.
+    fn is_running(&self, pending: &Pending) -> bool {
+        self.running.get(&pending.call).is_some_and(|running| running.serial == pending.serial)
+    }
+
     /// Ends a call whose last ask is done.
     fn maybe_finish(&mut self, id: CallId, fx: &mut Effects) {
         if self.running.get(&id).is_some_and(|running| running.open == 0) {
@@ -215,6 +247,17 @@ impl Admin {
         if self.running.remove(&id).is_some() {
             fx.push(ClientEffect::Outcome(AdminOutcome::Done(id, Err(error))));
         }
+    }
+
+    /// An ask cannot be routed. If it concerns one of several items, the error becomes the result of that item.
+    fn refuse(&mut self, pending: &Pending, code: ErrorCode, fx: &mut Effects) {
+        let Some(reply) = pending.ask.refusal(code) else {
+            return self.fail(pending.call, AdminError::Refused(code), fx);
+        };
+        let running = self.running.get_mut(&pending.call).expect("only asks of running calls are routed");
+        running.reply.merge(reply);
+        running.open -= 1;
+        self.maybe_finish(pending.call, fx);
     }
 
     fn expire(&mut self, now: Now, fx: &mut Effects) {
@@ -243,7 +286,10 @@ impl Admin {
     }
 
     fn on_answered(&mut self, now: Now, pending: Pending, body: Response, fx: &mut Effects) {
-        let Some(running) = self.running.get_mut(&pending.call) else { return };
+        if !self.is_running(&pending) {
+            return;
+        }
+        let running = self.running.get_mut(&pending.call).expect("it is running");
         let absorbed = pending.ask.absorb(body);
         let Absorbed { reply, again, refused } =
             if pending.is_doubtful { pending.ask.reconsider(absorbed) } else { absorbed };
@@ -275,7 +321,10 @@ impl Admin {
 
     /// Another attempt; `NONE` means that there is more to ask for, at once.
     fn retry(&mut self, now: Now, mut pending: Pending, code: ErrorCode) {
-        let Some(running) = self.running.get_mut(&pending.call) else { return };
+        if !self.is_running(&pending) {
+            return;
+        }
+        let running = self.running.get_mut(&pending.call).expect("it is running");
         if code != ErrorCode::NONE {
             running.last_error = code;
             pending.failures += 1;
@@ -292,18 +341,24 @@ impl Admin {
 
     fn maybe_send(&mut self, now: Now, fx: &mut Effects) {
         self.tried_at = now.monotonic;
-        for _ in 0..self.waiting.len() {
-            let pending = self.waiting.pop_front().expect("counted");
-            if pending.retry_at > now.monotonic {
+        for pending in core::mem::take(&mut self.waiting) {
+            if pending.retry_at <= now.monotonic {
+                self.route(now, pending, fx);
+            } else if self.is_running(&pending) {
                 self.waiting.push_back(pending);
-                continue;
             }
-            self.route(now, pending, fx);
         }
+        assert!(
+            self.waiting.iter().all(|pending| self.is_running(pending)),
+            "an ended call must leave no ask"
+        );
     }
 
     /// Sends an ask if its broker is known and ready, cuts it up if it concerns several, or lets it wait.
     fn route(&mut self, now: Now, pending: Pending, fx: &mut Effects) {
+        if !self.is_running(&pending) {
+            return;
+        }
         if self.cluster.metadata.refused != ErrorCode::NONE {
             return self.fail(pending.call, AdminError::Refused(self.cluster.metadata.refused), fx);
         }
@@ -349,7 +404,7 @@ impl Admin {
                 let key = route.coordinated().expect("it has a coordinator");
                 match self.cluster.coordinator(&key, Lane::Data) {
                     Ok(node) => node,
-                    Err(code) => return self.fail(pending.call, AdminError::Refused(code), fx),
+                    Err(code) => return self.refuse(&pending, code, fx),
                 }
             }
             Route::Leader(name) => {
@@ -360,7 +415,7 @@ impl Admin {
                 if let (None, Some(code)) = (&node, missing)
                     && code != ErrorCode::LEADER_NOT_AVAILABLE
                 {
-                    return self.fail(pending.call, AdminError::Refused(code), fx);
+                    return self.refuse(&pending, code, fx);
                 }
                 self.known_or_refresh(node)
             }

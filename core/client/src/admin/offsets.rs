@@ -22,7 +22,9 @@ use klamm_common::sorted::btree_map;
 use klamm_common::types::{Offset, TopicPartition};
 
 /// The replica id of those that are none.
-const CLIENT: i32 = -1;
+pub(super) const CLIENT: i32 = -1;
+/// The replica id with which any replica responds, not only the leader. Kafka: `ListOffsetsRequest.DEBUGGING_REPLICA_ID`.
+pub(super) const DEBUGGING: i32 = -2;
 
 pub(super) fn by_topic<T>(
     partitions: impl Iterator<Item = (TopicPartition, T)>,
@@ -71,7 +73,7 @@ fn only(
         .collect()
 }
 
-pub(super) fn list_request(timestamps: &BTreeMap<TopicPartition, i64>) -> Request {
+pub(super) fn list_request(replica_id: i32, timestamps: &BTreeMap<TopicPartition, i64>) -> Request {
     let partition = |(partition_index, timestamp)| ListOffsetsPartition {
         partition_index,
         timestamp,
@@ -82,7 +84,7 @@ pub(super) fn list_request(timestamps: &BTreeMap<TopicPartition, i64>) -> Reques
         name,
         partitions: partitions.into_iter().map(partition).collect(),
     });
-    ListOffsetsRequest { replica_id: CLIENT, topics: topics.collect(), ..Default::default() }.into()
+    ListOffsetsRequest { replica_id, topics: topics.collect(), ..Default::default() }.into()
 }
 
 pub(super) fn listed(ask: &Ask, response: &ListOffsetsResponse) -> Absorbed {
@@ -93,6 +95,12 @@ pub(super) fn listed(ask: &Ask, response: &ListOffsetsResponse) -> Absorbed {
             (named(&topic.name, p.partition_index), p.error_code, listed)
         })
     });
+    if matches!(ask, Ask::ListReplicaOffsets(..)) {
+        // No other broker can respond for these replicas, so every error is final.
+        let results =
+            answers.map(|(name, code, listed)| (name, if code.is_none() { Ok(listed) } else { Err(code) }));
+        return Absorbed::done(AdminReply::Offsets(btree_map(results)));
+    }
     let sorted = sort(answers);
     let Ask::ListOffsets(_, timestamps) = ask else { unreachable!("{ask:?} is about something else") };
     let again = (!sorted.again.is_empty())
