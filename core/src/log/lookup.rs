@@ -296,7 +296,7 @@ fn first_record(
             let (timestamp, leader_epoch) = (header.max_timestamp, header.partition_leader_epoch);
             return Some(Lookup::Found { timestamp, offset: otherwise, leader_epoch });
         }
-        records => records.ok()?,
+        records => records.ok()?.without_headers(),
     };
     for record in records {
         let record = record.ok()?;

@@ -15,6 +15,9 @@ use crate::log::Verdict;
 use crate::replica::{About, Guard, Partition};
 use crate::types::Offset;
 
+/// The largest batch that the broker decompresses as a whole, unless `max.message.bytes` is larger. The default limit of consumers.
+const DECOMPRESSED_MAX: usize = 128 << 20;
+
 /// Why a batch was refused. Nothing was written and no offset was used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AppendError {
@@ -100,7 +103,24 @@ impl Partition {
         }
         self.check_keys(&view, facts)?;
         self.check_timestamps(cx, &view, facts)?;
-        Ok(self.needs_rebuild(cx, facts).map_or(Prepared::Ready, Prepared::Rebuild))
+        let rebuild = self.needs_rebuild(cx, facts);
+        if rebuild.is_some() || self.config.cleanup_policy.compact {
+            self.check_decompressed_size(facts)?;
+        }
+        Ok(rebuild.map_or(Prepared::Ready, Prepared::Rebuild))
+    }
+
+    /// Recompression and compaction hold all records of a batch in memory.
+    fn check_decompressed_size(&self, facts: &Inspected) -> Result<(), AppendError> {
+        let limit = usize::try_from(self.config.max_message_bytes).unwrap_or(0).max(DECOMPRESSED_MAX);
+        if facts.decompressed_size <= limit {
+            return Ok(());
+        }
+        let message = format!(
+            "the batch has {} bytes when decompressed, and a topic that compacts or recompresses accepts {limit}",
+            facts.decompressed_size
+        );
+        Err(AppendError::new(ErrorCode::MESSAGE_TOO_LARGE, message))
     }
 
     fn check_size(&self, batch: &Bytes) -> Result<(), AppendError> {
@@ -253,7 +273,7 @@ fn offending(
 ) -> Vec<(i32, String)> {
     let header = view.header();
     let Ok(records) = view.records_decompressed(OFFENDING_UNPACKED) else { return Vec::new() };
-    let complaints = records.enumerate().filter_map(|(index, record)| {
+    let complaints = records.without_headers().enumerate().filter_map(|(index, record)| {
         let record = record.ok()?;
         let complaint = complain(header.base_timestamp + record.timestamp_delta, record.key.as_ref())?;
         Some((i32::try_from(index).ok()?, complaint))
@@ -298,6 +318,28 @@ mod tests {
 
     fn error_of(config: TopicConfig, batch: &Bytes) -> Option<ErrorCode> {
         judge(config, batch, &facts_of(batch)).err().map(|error| error.code)
+    }
+
+    /// Goal: a batch that the broker would have to decompress as a whole has a size limit, and any other batch has none.
+    #[test]
+    fn compaction_and_recompression_limit_the_decompressed_size() {
+        let mut builder = new();
+        builder.append(NOW, Some(b"key"), Some(b"value"), &[]);
+        let batch = builder.build().expect("small");
+        let error_of = |config: &TopicConfig, size| {
+            let mut facts = facts_of(&batch);
+            facts.decompressed_size = size;
+            judge(config.clone(), &batch, &facts).err().map(|error| error.code)
+        };
+        let (mut compacted, mut recompressed) = (TopicConfig::default(), TopicConfig::default());
+        compacted.cleanup_policy.compact = true;
+        recompressed.compression_type = CompressionType::Codec(Codec::Lz4);
+
+        for config in [&compacted, &recompressed] {
+            assert_eq!(error_of(config, DECOMPRESSED_MAX), None);
+            assert_eq!(error_of(config, DECOMPRESSED_MAX + 1), Some(ErrorCode::MESSAGE_TOO_LARGE));
+        }
+        assert_eq!(error_of(&TopicConfig::default(), DECOMPRESSED_MAX + 1), None);
     }
 
     /// Goal: what no client may write is refused, each for one reason alone. Source: Kafka's `LogValidator`.

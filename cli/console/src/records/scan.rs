@@ -75,6 +75,8 @@ impl Scanner {
             fetch_max_wait_ms: 2,
             fetch_max_bytes: i32::try_from(FETCH_BYTES).expect("a few megabytes"),
             max_partition_fetch_bytes: i32::try_from(per_partition).expect("at most a megabyte"),
+            // A page needs several copies of a record, in the broker's process.
+            max_decompressed_bytes: 32 << 20,
             max_partition_decompressed_bytes: 4 * per_partition,
             ..ConsumerConfig::default()
         };

@@ -98,7 +98,9 @@ pub struct ConsumerConfig {
     pub fetch_max_wait_ms: i32,
     /// `max.partition.fetch.bytes`. A partition is fetched ahead while less than this waits to be polled.
     pub max_partition_fetch_bytes: i32,
-    /// Bytes one compressed batch may grow to; a larger one is an error rather than the end of the process.
+    /// Bytes one compressed batch may grow to; a larger one is an error rather than the end of the process. So is a batch with more than
+    /// one record or header for each 128 of these bytes (at least 262,144 are allowed). Once the decoded records of one response
+    /// take this much memory, its other batches are fetched again later.
     pub max_decompressed_bytes: usize,
     /// Bytes of records that are decoded from one fetch of a partition, but always one whole batch. The rest is fetched again. Bounds
     /// memory for topics that compress very well.

@@ -8,9 +8,9 @@ use klamm_wire::messages::FetchResponse;
 use klamm_wire::messages::fetch_response::{EpochEndOffset, LeaderIdAndEpoch, PartitionData};
 
 use super::planner::source;
-use super::records::read_records;
+use super::records::{Budget, read_records};
 use super::session::Entry;
-use super::subscription::{PartitionState, Position, held_bytes};
+use super::subscription::{PartitionState, Position};
 use super::{Consumer, ConsumerError, ConsumerOutcome, Effects, Isolation, OffsetReset};
 use crate::cluster::CurrentLeader;
 use crate::{ErrorClass, NodeRef, emit};
@@ -97,6 +97,7 @@ impl Consumer {
             self.partitions.invalidate();
         }
         let mut answered = SortedSet::new();
+        self.decoded_bytes = 0;
         for topic in &response.responses {
             let Some(topic_name) = self.sessions[node].topic_name(&topic.topic, topic.topic_id) else {
                 continue;
@@ -265,18 +266,21 @@ impl Consumer {
         fx: &mut Effects,
     ) {
         let (isolation, limit) = (self.config.isolation, self.config.max_decompressed_bytes);
-        let budget = self.config.max_partition_decompressed_bytes;
+        // Records beyond the limit of this response are fetched again.
+        let Some(memory) = limit.checked_sub(self.decoded_bytes) else { return };
+        let budget = Budget { batch: limit, held: self.config.max_partition_decompressed_bytes, memory };
         let state = self.partitions.current(name, serial).expect("checked by the caller");
         let aborted = match isolation {
             Isolation::ReadCommitted => data.aborted_transactions.as_deref().unwrap_or_default(),
             Isolation::ReadUncommitted => &[],
         };
         let bytes = data.records.as_ref().map_or_else(Bytes::new, klamm_wire::Records::to_bytes);
-        let (mut read, error) = read_records(name, state.fetch_offset, bytes, aborted, (limit, budget));
+        let (mut read, error) = read_records(name, state.fetch_offset, bytes, aborted, budget);
+        self.decoded_bytes += read.memory_bytes;
         state.asks_leader = false;
         read.batches.iter().for_each(|(epoch, base_offset)| state.has_read(*epoch, *base_offset));
         state.fetch_offset = read.next_offset;
-        state.buffered_bytes += read.records.iter().map(held_bytes).sum::<usize>();
+        state.buffered_bytes += read.held_bytes;
         match state.buffered.is_empty() {
             true => state.buffered = read.records,
             false => state.buffered.append(&mut read.records),

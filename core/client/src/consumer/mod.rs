@@ -55,7 +55,7 @@ pub use options::{
 pub use positions::CommittedOffset;
 pub(crate) use positions::{offset_fetch_request, offset_fetch_response};
 pub use queries::{FoundOffset, FoundOffsets, OffsetSpec};
-pub(crate) use records::read_all;
+pub(crate) use records::{Budget, read_records};
 use subscription::{PartitionState, Partitions};
 
 /// A record as it was consumed.
@@ -235,6 +235,8 @@ pub struct Consumer {
     pattern: Option<TopicPattern>,
     partitions: Partitions,
     sessions: SortedMap<NodeRef, session::FetchSession>,
+    /// The memory of the records that were decoded from the latest fetch response.
+    decoded_bytes: usize,
     group: Group,
     /// The member in whose name partitions that are assigned by hand are committed.
     external_member: Option<GroupMetadata>,
@@ -276,6 +278,7 @@ impl Consumer {
             partitions: Partitions::default(),
             pattern: None,
             sessions: SortedMap::new(),
+            decoded_bytes: 0,
             group,
             external_member: None,
             revocation_timeout_ms: None,

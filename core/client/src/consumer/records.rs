@@ -12,37 +12,63 @@ use super::subscription::held_bytes;
 use klamm_common::sorted::SortedSet;
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
+/// How much is decoded, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Budget {
+    /// A batch that is larger after decompression is an error.
+    pub(crate) batch: usize,
+    /// No further batch is read once [`Read::held_bytes`] exceeds this.
+    pub(crate) held: usize,
+    /// The same for [`Read::memory_bytes`].
+    pub(crate) memory: usize,
+}
+
 /// What the batches of one partition hold from an offset on.
-pub(super) struct Read {
-    pub(super) records: VecDeque<ConsumerRecord>,
+pub(crate) struct Read {
+    pub(crate) records: VecDeque<ConsumerRecord>,
     /// Epoch and base offset of each.
     pub(super) batches: Vec<(LeaderEpoch, Offset)>,
-    pub(super) next_offset: Offset,
+    pub(crate) next_offset: Offset,
+    /// The sum of [`held_bytes`] of the records.
+    pub(super) held_bytes: usize,
+    /// At least `held_bytes`. It includes skipped records, which share their buffer with the others.
+    pub(crate) memory_bytes: usize,
+    /// The budget has ended it, so batches may be left.
+    pub(crate) is_partial: bool,
 }
 
 /// Reads whole batches: drops what lies below `from`, control records and aborted transactions.
 ///
 /// The next offset follows the last *batch*, not the last record: compaction and markers leave gaps. A batch that
 /// cannot be read ends it, with what came before intact. So does the first batch that exceeds `budget`.
-pub(super) fn read_records(
+pub(crate) fn read_records(
     name: &TopicPartition,
     from: Offset,
     bytes: Bytes,
     aborted: &[AbortedTransaction],
-    (limit, budget): (usize, usize),
+    budget: Budget,
 ) -> (Read, Option<BatchError>) {
-    let mut read = Read { records: VecDeque::new(), batches: Vec::new(), next_offset: from };
+    let mut read = Read {
+        records: VecDeque::new(),
+        batches: Vec::new(),
+        next_offset: from,
+        held_bytes: 0,
+        memory_bytes: 0,
+        is_partial: false,
+    };
     let mut filter = AbortFilter::new(aborted);
-    let mut decoded = 0;
     for batch in Batches::new(bytes) {
-        let before = read.records.len();
         let outcome = batch.and_then(|batch| {
             batch.verify_crc()?;
             if batch.last_offset() < from {
                 return Ok(());
             }
-            if filter.lets_through(&batch, limit)? {
-                read_batch(name, from, &batch, limit, &mut read.records)?;
+            if filter.lets_through(&batch, budget.batch)? {
+                let before = read.records.len();
+                let content_bytes = read_batch(name, from, &batch, budget.batch, &mut read.records)?;
+                let held = read.records.range(before..).map(held_bytes).sum::<usize>();
+                read.held_bytes += held;
+                read.memory_bytes += held.max(content_bytes);
             }
             read.batches.push((batch.partition_leader_epoch(), batch.base_offset()));
             read.next_offset = batch.last_offset() + 1;
@@ -51,40 +77,30 @@ pub(super) fn read_records(
         if let Err(error) = outcome {
             return (read, Some(error));
         }
-        if budget < usize::MAX {
-            decoded += read.records.range(before..).map(held_bytes).sum::<usize>();
-            if decoded > budget {
-                break;
-            }
+        if read.held_bytes > budget.held || read.memory_bytes > budget.memory {
+            read.is_partial = true;
+            break;
         }
     }
     (read, None)
 }
 
-/// All records from an offset on, of whole batches; what cannot be read ends them.
-pub(crate) fn read_all(
-    name: &TopicPartition,
-    from: Offset,
-    bytes: Bytes,
-    limit: usize,
-) -> (VecDeque<ConsumerRecord>, Option<BatchError>) {
-    let (read, error) = read_records(name, from, bytes, &[], (limit, usize::MAX));
-    (read.records, error)
-}
-
+/// Returns the size of the batch's records after decompression.
 fn read_batch(
     name: &TopicPartition,
     from: Offset,
     batch: &BatchView,
     limit: usize,
     records: &mut VecDeque<ConsumerRecord>,
-) -> Result<(), BatchError> {
+) -> Result<usize, BatchError> {
     let header = batch.header();
     let is_log_append_time = batch.is_log_append_time();
+    let decoded = batch.records_bounded(limit)?;
+    let content_bytes = decoded.content_len();
     // The count is not trusted beyond the size of the batch.
     records.reserve(usize::try_from(header.records_count).unwrap_or(0).min(batch.len()));
     let before = records.len();
-    for record in batch.records_decompressed(limit)? {
+    for record in decoded {
         let record = match record {
             Ok(record) => record,
             Err(error) => {
@@ -110,7 +126,7 @@ fn read_batch(
             headers: record.headers,
         });
     }
-    Ok(())
+    Ok(content_bytes)
 }
 
 /// Hides aborted transactions: a producer's batches from the first offset of the transaction to its abort marker.
@@ -144,7 +160,9 @@ impl<'a> AbortFilter<'a> {
 }
 
 fn is_abort_marker(batch: &BatchView, limit: usize) -> Result<bool, BatchError> {
-    let Some(marker) = batch.records_decompressed(limit)?.next().transpose()? else { return Ok(false) };
+    let Some(marker) = batch.records_decompressed(limit)?.without_headers().next().transpose()? else {
+        return Ok(false);
+    };
     let kind = marker.key.as_ref().and_then(|key| ControlRecordType::of_key(key).ok()).flatten();
     Ok(kind == Some(ControlRecordType::Abort))
 }

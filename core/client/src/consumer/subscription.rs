@@ -385,7 +385,10 @@ impl Partitions {
 
 /// What a buffered record takes, also if there is little in it.
 pub(super) fn held_bytes(record: &ConsumerRecord) -> usize {
-    record.payload_bytes() + size_of::<ConsumerRecord>()
+    let headers = record.headers.iter().map(|header| {
+        size_of_val(header) + header.0.len() + header.1.as_ref().map_or(0, |value| value.len())
+    });
+    record.payload_bytes() + size_of::<ConsumerRecord>() + headers.sum::<usize>()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 //!
 //! Source: KIP-932.
 
+mod locked;
 mod member;
 mod session;
 
@@ -23,6 +24,7 @@ use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
 use klamm_common::types::{Offset, TopicPartition};
 
+use locked::Locked;
 use member::Member;
 use session::{Session, ShareRequest};
 
@@ -41,7 +43,8 @@ pub struct ShareConfig {
     pub fetch_max_bytes: i32,
     /// `fetch.max.wait.ms`.
     pub fetch_max_wait_ms: i32,
-    /// Bytes one compressed batch may grow to; a larger one is an error rather than the end of the process.
+    /// Bytes one compressed batch may grow to; a larger one is an error rather than the end of the process. It also limits the memory
+    /// of decoded records that wait for a poll, apart from one batch.
     pub max_decompressed_bytes: usize,
 }
 
@@ -178,6 +181,10 @@ pub struct ShareConsumer {
     sessions: SortedMap<NodeRef, Session>,
     /// Locked for this member, and not handed out yet.
     buffered: VecDeque<(NodeRef, SharedRecord)>,
+    /// The memory of the records that were decoded since `buffered` was last empty.
+    decoded_bytes: usize,
+    /// Locked for this member, and not decoded yet.
+    deferred: VecDeque<Locked>,
     /// Handed out, and not decided about; by whom they were given.
     undecided: SortedMap<(TopicPartition, Offset), NodeRef>,
     poll: Option<PendingPoll>,
@@ -196,6 +203,8 @@ impl ShareConsumer {
             member,
             sessions: SortedMap::new(),
             buffered: VecDeque::new(),
+            decoded_bytes: 0,
+            deferred: VecDeque::new(),
             undecided: SortedMap::new(),
             poll: None,
             closing: Closing::No,
@@ -253,6 +262,7 @@ impl ShareConsumer {
             let ConsumerRecord { partition, offset, .. } = held.record;
             self.decide(&node, partition, offset, Decision::Release);
         }
+        self.release_deferred();
         if self.poll.take().is_some() {
             fx.push(ClientEffect::Outcome(ShareOutcome::Polled(Vec::new())));
         }
@@ -284,6 +294,7 @@ impl ShareConsumer {
 
     fn maybe_answer_poll(&mut self, now: Now, fx: &mut Effects) {
         let Some(poll) = self.poll else { return };
+        self.decode_deferred(fx);
         if self.buffered.is_empty() && poll.deadline > now.monotonic {
             return;
         }

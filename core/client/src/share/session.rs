@@ -9,17 +9,15 @@ use klamm_wire::messages::share_acknowledge_request::{
 use klamm_wire::messages::share_fetch_request::{
     AcknowledgementBatch, FetchPartition, FetchTopic, ForgottenTopic,
 };
-use klamm_wire::messages::share_fetch_response::{AcquiredRecords, PartitionData};
+use klamm_wire::messages::share_fetch_response::PartitionData;
 use klamm_wire::messages::{
     Request, ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse,
 };
 use klamm_wire::{ApiKey, ErrorCode, Str, Uuid};
 
-use super::{
-    Closing, Decision, Effects, PendingPoll, ShareConsumer, ShareError, ShareOutcome, SharedRecord, Tag,
-};
+use super::locked::Locked;
+use super::{Closing, Decision, Effects, PendingPoll, ShareConsumer, ShareError, ShareOutcome, Tag};
 use crate::cluster::CurrentLeader;
-use crate::consumer::read_all;
 use crate::{ClientEffect, ErrorClass, NodeRef};
 use klamm_common::sorted::{SortedMap, SortedSet};
 use klamm_common::time::{Now, Timestamp};
@@ -31,11 +29,11 @@ const CLOSES: i32 = -1;
 /// `ShareAcquireMode.RECORD_LIMIT`.
 const RECORD_LIMIT: i8 = 1;
 /// Of an offset that was locked and has no record, since compaction or a transaction has left a gap.
-const GAP: i8 = 0;
+pub(super) const GAP: i8 = 0;
 
 impl Decision {
     /// Kafka: `AcknowledgeType`.
-    const fn to_wire(self) -> i8 {
+    pub(super) const fn to_wire(self) -> i8 {
         match self {
             Self::Accept => 1,
             Self::Release => 2,
@@ -45,7 +43,7 @@ impl Decision {
 }
 
 /// First and last offset, and what becomes of them.
-type Range = (Offset, Offset, i8);
+pub(super) type Range = (Offset, Offset, i8);
 /// What was decided, by partition.
 type Decided = SortedMap<TopicPartition, Vec<Range>>;
 
@@ -275,6 +273,7 @@ impl ShareConsumer {
             session.partitions.clear();
         }
         self.buffered.retain(|(from, _)| from != node);
+        self.deferred.retain(|locked| locked.node != *node);
         self.ask_later(now, node);
     }
 
@@ -386,34 +385,16 @@ impl ShareConsumer {
         }
     }
 
-    /// Keeps the records that are locked for this member. An answer holds whole batches, and others may have the rest.
     fn on_records(&mut self, node: &NodeRef, name: &TopicPartition, data: &PartitionData, fx: &mut Effects) {
-        let Some(first) = data.acquired_records.iter().map(|range| range.first_offset).min() else { return };
-        let bytes = data.records.to_bytes();
-        let (records, error) = read_all(name, first, bytes, self.config.max_decompressed_bytes);
-        let without_record = if error.is_some() { Decision::Reject.to_wire() } else { GAP };
-        let mut records = records.into_iter().peekable();
-        let mut rest = Vec::new();
-        for AcquiredRecords { first_offset, last_offset, delivery_count, .. } in &data.acquired_records {
-            let mut next = *first_offset;
-            while records.next_if(|record| record.offset < next).is_some() {}
-            while let Some(record) = records.next_if(|record| record.offset <= *last_offset) {
-                if next < record.offset {
-                    rest.push((next, record.offset - 1, without_record));
-                }
-                next = record.offset + 1;
-                self.buffered
-                    .push_back((node.clone(), SharedRecord { record, delivery_count: *delivery_count }));
-            }
-            if next <= *last_offset {
-                rest.push((next, *last_offset, without_record));
-            }
-        }
-        if let (false, Some(session)) = (rest.is_empty(), self.sessions.get_mut(node)) {
-            session.decided.entry(name.clone()).or_default().extend(rest);
-        }
-        if let Some(error) = error {
-            self.report(ShareError::Damaged(name.clone(), error), fx);
+        let (node, name) = (node.clone(), name.clone());
+        let (batches, acquired) = (data.records.to_bytes(), data.acquired_records.clone());
+        self.decode(Locked { node, name, batches, acquired }, fx);
+    }
+
+    /// Adds acknowledgements for offsets that the owner never sees.
+    pub(super) fn settle_ranges(&mut self, node: &NodeRef, name: &TopicPartition, ranges: Vec<Range>) {
+        if let (false, Some(session)) = (ranges.is_empty(), self.sessions.get_mut(node)) {
+            session.decided.entry(name.clone()).or_default().extend(ranges);
         }
     }
 }

@@ -86,7 +86,7 @@ impl Search {
                 continue;
             }
             batch.verify_crc()?;
-            for (index, record) in (0..).zip(batch.records_decompressed(usize::MAX)?) {
+            for (index, record) in (0..).zip(batch.records_decompressed(usize::MAX)?.without_headers()) {
                 let record = record?;
                 let offset = header.base_offset + Offset::from(record.offset_delta);
                 if let Some(key) = record.key {

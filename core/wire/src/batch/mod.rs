@@ -88,6 +88,11 @@ pub enum BatchError {
         /// The limit.
         limit: usize,
     },
+    /// The batch has more records and headers than a reader may hold in memory.
+    TooManyRecords {
+        /// The limit, for records and headers together.
+        limit: usize,
+    },
     /// A record is malformed.
     Record {
         /// Its place in the batch, from 0.
@@ -114,7 +119,7 @@ impl BatchError {
             Self::Empty | Self::NotOneBatch | Self::Magic(_) => ErrorCode::INVALID_RECORD,
             Self::Record { .. } | Self::RecordCount { .. } => ErrorCode::INVALID_RECORD,
             Self::Codec(_) | Self::CodecNotBuilt(_) => ErrorCode::UNSUPPORTED_COMPRESSION_TYPE,
-            Self::TooLarge { .. } => ErrorCode::MESSAGE_TOO_LARGE,
+            Self::TooLarge { .. } | Self::TooManyRecords { .. } => ErrorCode::MESSAGE_TOO_LARGE,
             Self::Truncated | Self::Length(_) | Self::Crc { .. } => ErrorCode::CORRUPT_MESSAGE,
             Self::Compression(_) | Self::Compressed(_) => ErrorCode::CORRUPT_MESSAGE,
         }
@@ -137,6 +142,9 @@ impl fmt::Display for BatchError {
             }
             Self::Compression(codec) => write!(f, "the {} stream is corrupt", codec.name()),
             Self::TooLarge { limit } => write!(f, "the records exceed {limit} bytes when decompressed"),
+            Self::TooManyRecords { limit } => {
+                write!(f, "the batch has more than {limit} records and headers")
+            }
             Self::Record { index } => write!(f, "record {index} of the batch is malformed"),
             Self::RecordCount { header, found } => {
                 write!(f, "the batch header declares {header} records, but the batch contains {found}")

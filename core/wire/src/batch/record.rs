@@ -134,11 +134,14 @@ impl<'a> RecordRef<'a> {
     ///
     /// A header's name that is not text gets replacement characters, as Java's clients read it. It is no error: brokers
     /// accept such records, and one that cannot be read would stop whoever comes to it.
-    fn to_record(self, content: &Bytes) -> Record {
+    fn to_record(self, content: &Bytes, has_headers: bool) -> Record {
         let slice = |bytes: &[u8]| content.slice_ref(bytes);
-        let mut headers = Vec::with_capacity(self.header_count());
-        for (name, value) in self.headers() {
-            headers.push((Str::from(&*String::from_utf8_lossy(name)), value.map(slice)));
+        let mut headers = Vec::new();
+        if has_headers {
+            headers.reserve_exact(self.header_count());
+            for (name, value) in self.headers() {
+                headers.push((Str::from(&*String::from_utf8_lossy(name)), value.map(slice)));
+            }
         }
         Record {
             attributes: self.attributes,
@@ -199,12 +202,27 @@ pub struct RecordIter {
     position: usize,
     index: i32,
     count: i32,
+    has_headers: bool,
     failed: Option<BatchError>,
 }
 
 impl RecordIter {
     pub(super) fn new(content: Bytes, count: i32) -> Self {
-        Self { content, position: 0, index: 0, count, failed: None }
+        Self { content, position: 0, index: 0, count, has_headers: true, failed: None }
+    }
+
+    /// Leaves out the headers. A header of two bytes takes about 30 times as much memory when it is decoded.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_headers(self) -> Self {
+        Self { has_headers: false, ..self }
+    }
+
+    /// The size of the decompressed records. Each key, value and header keeps all of them in memory.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn content_len(&self) -> usize {
+        self.content.len()
     }
 
     /// An iterator that yields only this error.
@@ -219,7 +237,7 @@ impl RecordIter {
         let used = whole.len() - rest.len();
         self.position += used;
         self.index += 1;
-        Some(record.to_record(&self.content))
+        Some(record.to_record(&self.content, self.has_headers))
     }
 
     /// What to report when no further record can be read, but the header promises one.

@@ -3,9 +3,14 @@
 use bytes::{Bytes, BytesMut};
 
 use super::header::at;
-use super::record::RecordIter;
+use super::record::{RecordIter, visit};
 use super::{Attributes, BatchError, BatchHeader, HEADER_SIZE, PREFIX_SIZE};
 use crate::compression::{Codec, decompress};
+
+/// About the memory that a decoded record takes in addition to its bytes. A header takes less.
+const ENTRY_BYTES: usize = 128;
+/// Records and headers that every limit allows: more than the records that fit into 1 MiB, the default size limit of a batch.
+const ENTRIES_MIN: usize = 1 << 18;
 
 /// One whole batch, unchanged and uncopied.
 ///
@@ -210,6 +215,35 @@ impl BatchView {
     /// The codec is unknown, the stream is damaged, or gives more than `limit` bytes.
     pub fn records_decompressed(&self, limit: usize) -> Result<RecordIter, BatchError> {
         Ok(RecordIter::new(self.decompressed_content(limit)?, self.records_count()))
+    }
+
+    /// As [`BatchView::records_decompressed`], for a reader that keeps the records: `limit` also bounds their number.
+    ///
+    /// # Errors
+    /// Also [`BatchError::TooManyRecords`], and the error of a malformed record in a large batch.
+    #[doc(hidden)]
+    pub fn records_bounded(&self, limit: usize) -> Result<RecordIter, BatchError> {
+        let mut content = self.decompressed_content(limit)?;
+
+        // A record or header has at least two bytes, so small batches need no count.
+        let entries_max = (limit / ENTRY_BYTES).max(ENTRIES_MIN);
+        if content.len() / 2 > entries_max {
+            let mut entries = 0_usize;
+            visit(&content, self.records_count(), |record| entries += 1 + record.header_count())?;
+            if entries > entries_max {
+                return Err(BatchError::TooManyRecords { limit: entries_max });
+            }
+        }
+
+        // Codecs reserve some kilobytes, which would multiply the memory of many tiny batches.
+        if self.codec()? != Codec::None {
+            content = match content.try_into_mut() {
+                Ok(buffer) if buffer.capacity() / 2 > buffer.len() => Bytes::copy_from_slice(&buffer),
+                Ok(buffer) => buffer.freeze(),
+                Err(shared) => shared,
+            };
+        }
+        Ok(RecordIter::new(content, self.records_count()))
     }
 
     /// The timestamp of a record of this batch, in ms.

@@ -69,6 +69,8 @@ impl Feed {
                 } else {
                     template.isolation
                 },
+                // A response needs several copies of a record, and many clients can query at once.
+                max_decompressed_bytes: template.max_decompressed_bytes.min(32 << 20),
                 ..template.clone()
             };
             let mut options = ConsumerOptions::default();
