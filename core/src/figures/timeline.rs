@@ -267,7 +267,7 @@ impl Timeline {
                     self.leaderless.remove(&id);
                 }
                 let lasted = since.map(|since| (at_ms - since).max(0));
-                let is_unclean = !before.is_in_sync_or_eligible(to);
+                let is_unclean = before.is_unclean_election(after);
                 (Happening::LeaderElected { from, to, is_unclean }, lasted)
             }
         }

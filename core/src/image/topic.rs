@@ -93,6 +93,15 @@ impl PartitionState {
         self.isr.contains(&replica) || self.elr.contains(&replica)
     }
 
+    /// Whether the new leader of the next state may lack committed records.
+    ///
+    /// A replica can join the ISR and become the leader in one change, which completes a reassignment. That election is clean: it
+    /// follows a running leader, and does not start a recovery.
+    pub(crate) fn is_unclean_election(&self, after: &Self) -> bool {
+        let is_outsider = after.leader.is_some_and(|leader| !self.is_in_sync_or_eligible(leader));
+        is_outsider && (self.leader.is_none() || after.recovery == LeaderRecovery::Recovering)
+    }
+
     /// Whether a reassignment is under way.
     pub(crate) fn is_reassigned(&self) -> bool {
         !self.adding.is_empty() || !self.removing.is_empty()

@@ -117,7 +117,7 @@ impl StateChanges {
         match (before.leader, after.leader) {
             (Some(from), None) => self.add(StateChange::LeaderLost(from), Some(&name)),
             (from, Some(to)) if from != Some(to) => {
-                let is_unclean = !before.is_in_sync_or_eligible(to);
+                let is_unclean = before.is_unclean_election(&after);
                 self.add(StateChange::LeaderElected { from, to, is_unclean }, Some(&name));
             }
             _ => {}
