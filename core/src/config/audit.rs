@@ -22,7 +22,6 @@ const JAAS: &str = "sasl.jaas.config";
 const ENABLED: &str = "sasl.enabled.mechanisms";
 const HANDLER: &str = "sasl.server.callback.handler.class";
 const REAUTH: &str = "connections.max.reauth.ms";
-const CLIENT_AUTH: &str = "ssl.client.auth";
 const LISTENER: &str = "listener.name.";
 
 /// Whether a key is one of the security settings of Kafka's brokers, or another one that has no field in [`Config`].
@@ -104,9 +103,6 @@ impl Audit<'_> {
             JAAS if value.contains("unsecuredValidator") => Verdict::Refused(needs_mechanism(JAAS)),
             _ if is_unknown && !(is_read && (is_sasl || lower.starts_with("ssl."))) => not_known(lower),
             _ if is_sasl && !has_sasl => Verdict::Unused("no listener uses SASL"),
-            CLIENT_AUTH if !value.eq_ignore_ascii_case("none") && self.only_sasl_ssl() => Verdict::Unused(
-                "it applies to SSL listeners only; for SASL_SSL set listener.name.NAME.ssl.client.auth",
-            ),
             _ => mechanism_key(lower).map_or(Verdict::Known, |(mechanism, key)| of_mechanism(mechanism, key)),
         }
     }
@@ -184,11 +180,6 @@ impl Audit<'_> {
 
     fn uses(&self, wanted: impl Fn(SecurityProtocol) -> bool) -> bool {
         self.config.secured_listeners.values().any(|protocol| wanted(*protocol))
-    }
-
-    fn only_sasl_ssl(&self) -> bool {
-        self.uses(|used| used == SecurityProtocol::SaslSsl)
-            && !self.uses(|used| used == SecurityProtocol::Ssl)
     }
 
     /// Neither clients nor this node authenticate with a mechanism on a listener.
