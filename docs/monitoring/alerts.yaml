@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed"
           action: "`klamm cluster log-dirs` shows the error. Repair or replace the disk, then restart the broker."
+      - alert: KlammDiskAlmostFull
+        expr: klamm_log_directory_free_bytes / klamm_log_directory_total_bytes < 0.1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the volume of {{ $labels.directory }} on {{ $labels.instance }} is free"
+          action: "A log directory fails when it is full. Enlarge the volume, lower the retention, or run `klamm cluster balance`."
       - alert: KlammLogicBusy
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
         for: 10m
@@ -94,7 +101,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag of {{ $labels.consumergroup }} on {{ $labels.topic }} is {{ $value }} and growing"
-          action: "Add consumers, up to one per partition, or find the slow ones with `klamm group describe {{ $labels.consumergroup }}`."
+          action: "Add consumers, up to one per partition, or find the slow ones with `klamm group describe GROUP`."
       - alert: KlammGroupEmpty
         expr: >-
           sum by (consumergroup) (kafka_consumergroup_members) == 0
@@ -103,4 +110,4 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "Group {{ $labels.consumergroup }} has consumer lag but no members"
-          action: "Start its consumers, or delete the group with `klamm group delete {{ $labels.consumergroup }}`."
+          action: "Start its consumers, or delete the group with `klamm group delete GROUP`."

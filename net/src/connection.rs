@@ -14,7 +14,7 @@ use klamm_core::edge::{
     Admission, CloseReason, ConnId, Input, ListenerKind, Peer, Reject, Unchecked, token_request,
 };
 use klamm_core::time::Timestamp;
-use klamm_wire::messages::Request;
+use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, Str};
 use tokio::io::AsyncWriteExt as _;
 use tokio::sync::{Semaphore, mpsc};
@@ -27,6 +27,7 @@ use crate::pump::{Arrival, Outgoing};
 use crate::replies::Replies;
 use crate::said::Said;
 use crate::tls::Secured;
+use crate::volumes::{self, Volume};
 
 /// What all connections of a server share.
 #[derive(Clone, Debug)]
@@ -46,6 +47,7 @@ pub(crate) struct Terms {
     pub(crate) said: Arc<Said>,
     /// Places for requests that take long to check.
     pub(crate) checks: Arc<Semaphore>,
+    pub(crate) volumes: Arc<[Volume]>,
 }
 
 impl Terms {
@@ -365,7 +367,10 @@ impl<P: Platform> Connection<P> {
         let mut answered = 0;
         for message in outgoing.drain(..) {
             match message {
-                Outgoing::Reply(reply, files) => {
+                Outgoing::Reply(mut reply, files) => {
+                    if let Some(Response::DescribeLogDirs(response)) = &mut reply.body {
+                        Box::pin(volumes::update(self.platform.clone(), &self.terms.volumes, response)).await;
+                    }
                     answered += 1;
                     replies.push::<P>(&reply, files);
                 }

@@ -35,6 +35,7 @@ pub mod server;
 mod state_log;
 pub mod tls;
 pub mod tokens;
+mod volumes;
 mod web;
 
 use klamm_net_client::said;

@@ -16,7 +16,8 @@ use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Now;
 use crate::types::METADATA_PARTITION;
 
-/// Answered from memory. The size of the file system is what the driver found at the start, else unknown (-1).
+/// Answered from memory. The size of the file system is what the driver found at the start, else unknown (-1); a driver that can
+/// measure it replaces it in the response.
 pub(crate) fn handle(
     node: &mut Node,
     _now: Now,

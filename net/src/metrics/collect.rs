@@ -15,6 +15,7 @@ use klamm_wire::Str;
 use super::meters::{EVENTS, Meters};
 use super::process::Process;
 use crate::platform::Platform;
+use crate::volumes::Space;
 use crate::web::Window;
 
 /// Partitions that are copied between two inputs of the node. Most of them are in no cache of the processor: this takes ten
@@ -42,6 +43,8 @@ pub(super) struct Reading {
     /// Inputs that waited for the logic thread when the scrape began.
     pub(super) queued: usize,
     pub(super) process: Option<Process>,
+    /// By log directory, where the size is known.
+    pub(super) volumes: Vec<(Str, Space)>,
     pub(super) syncs: Histogram,
     /// How long the logic has been busy.
     pub(super) logic_seconds: f64,
@@ -137,6 +140,11 @@ pub(super) async fn collect<P: Platform>(
     let led = partitions.iter().filter(|partition| partition.led.is_some());
     let led = led.map(|partition| (partition.id, partition.ends())).collect();
     let (groups, shares) = with_ends(window, groups, shares, led).await;
+    let mut volumes = Vec::new();
+    for volume in meters.volumes.iter() {
+        volumes.push((volume.name.clone(), volume.measure(window.platform().clone()).await));
+    }
+    volumes.retain(|(_, space)| space.total > 0);
     let channel = &meters.quorum;
     let counts = [&channel.requests, &channel.responses, &channel.bytes_out, &channel.bytes_in];
     Some(Reading {
@@ -151,6 +159,7 @@ pub(super) async fn collect<P: Platform>(
         throttling,
         queued,
         process: None,
+        volumes,
         syncs: meters.syncs(),
         logic_seconds: meters.logic_time().as_secs_f64(),
         connections: meters.connections(),

@@ -10,6 +10,7 @@ use klamm_core::figures::Histogram;
 use klamm_wire::Str;
 
 use crate::recent_events::RecentEvents;
+use crate::volumes::Volume;
 
 /// The driver's figures of one node. Cheap to count into from any thread.
 #[derive(Debug, Default)]
@@ -26,6 +27,7 @@ pub(crate) struct Meters {
     events: [AtomicU64; EVENTS.len()],
     /// The newest of what only this node knows.
     pub(crate) recent: RecentEvents,
+    pub(crate) volumes: Arc<[Volume]>,
 }
 
 /// What has gone over connections.
@@ -76,6 +78,10 @@ counted! {
 }
 
 impl Meters {
+    pub(crate) fn new(volumes: Arc<[Volume]>) -> Self {
+        Self { volumes, ..Self::default() }
+    }
+
     /// The node has observed something.
     pub(crate) fn observe(&self, event: &Event) {
         if let Some(place) = place(event) {

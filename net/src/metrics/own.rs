@@ -35,7 +35,22 @@ pub(super) fn write(text: &mut Text, reading: &Reading) {
     }
     let help = "1 if klamm.metrics.groups.max has left groups out of this response.";
     text.one("klamm_group_metrics_truncated", Gauge, help, u8::from(reading.groups_truncated));
+    volumes(text, reading);
     process(text, reading);
+}
+
+fn volumes(text: &mut Text, reading: &Reading) {
+    let help = "Size of the volume of a log directory, in bytes.";
+    let mut family = text.family("klamm_log_directory_total_bytes", Gauge, help);
+    for (directory, space) in &reading.volumes {
+        family.add(&Labels::new(&[("directory", directory)]), space.total);
+    }
+
+    let help = "Free space on the volume of a log directory, in bytes.";
+    let mut family = text.family("klamm_log_directory_free_bytes", Gauge, help);
+    for (directory, space) in &reading.volumes {
+        family.add(&Labels::new(&[("directory", directory)]), space.usable);
+    }
 }
 
 /// Throttling by quotas. As in Kafka, a label is empty if the quota does not depend on it.

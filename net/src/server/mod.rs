@@ -179,7 +179,7 @@ impl<P: Platform> Bound<P> {
         let oauth = if oauth.0 == config.node.sasl { oauth.1 } else { OAuth::new(&config.node.sasl) };
         oauth.start(&platform, &config.node.sasl);
         let memory = Arc::new(Memory::new(config.limits.request_bytes));
-        let meters = Arc::new(Meters::default());
+        let meters = Arc::new(Meters::new(crate::volumes::of(&config.node, &config.log_dirs)));
         let terms = Terms {
             request_max_bytes: config.node.request_max_bytes,
             login_max_bytes: config.node.sasl.receive_max_bytes,
@@ -189,6 +189,7 @@ impl<P: Platform> Bound<P> {
             memory: memory.clone(),
             said: Arc::default(),
             checks: Arc::new(Semaphore::new(config.limits.checks.max(1))),
+            volumes: meters.volumes.clone(),
         };
         let names: Vec<_> = config
             .node
