@@ -5,6 +5,7 @@
 
 mod moves;
 mod settings;
+mod space;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};

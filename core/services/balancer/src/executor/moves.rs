@@ -7,6 +7,7 @@ use klamm_common::types::{BrokerId, TopicPartition};
 use klamm_service::Timestamp;
 use klamm_wire::{ErrorCode, Str};
 
+use super::space::{Fit, Space};
 use super::view::{Status, View, name};
 use crate::calls::Reply;
 use crate::config::Config;
@@ -56,10 +57,12 @@ impl Moves {
     ) -> Vec<(usize, Action)> {
         self.offline_since.retain(|broker, _| !view.online.contains(broker));
         self.watches.retain(|index, _| running.binary_search(index).is_ok());
+        let fits = fits(plan, running, view);
         let mut actions = Vec::new();
         for &index in running {
+            let fit = fits.get(&index).unwrap_or(&Fit::Fits);
             let (it, status) = (&plan.moves[index], view.status(&plan.moves[index]));
-            let obstacle = self.obstacle((now, config), (index, it), &status, view);
+            let obstacle = self.obstacle((now, config), (index, it), (&status, fit), view);
             let watch = self.watches.entry(index).or_default();
             if watch.ending.is_none() {
                 let failure =
@@ -73,7 +76,8 @@ impl Moves {
             let ending =
                 watch.ending.as_ref().map(|(since, state)| (since.after_ms(config.lease_ms.into()), state));
             match next(now, it, &status, ending) {
-                Ok(action) if action == Some(Action::Start) && self.is_blocked(it, view) => {}
+                Ok(action)
+                    if action == Some(Action::Start) && (*fit != Fit::Fits || self.is_blocked(it, view)) => {}
                 Ok(action) => actions.extend(action.map(|action| (index, action))),
                 Err(state) if update.states.len() < CHANGES_MAX => update.states.push((index, state)),
                 Err(_) => {}
@@ -102,12 +106,17 @@ impl Moves {
         &mut self,
         (now, config): (Timestamp, &Config),
         (index, it): (usize, &Move),
-        status: &Status,
+        (status, fit): (&Status, &Fit),
         view: &View,
     ) -> Option<(Str, Timestamp)> {
         let watch = self.watches.entry(index).or_default();
         let offline = needed(it).find(|broker| !view.online.contains(broker));
         let (why, patience_ms): (Str, _) = match (status, offline, &watch.refusal) {
+            (Status::NotStarted, ..) if let Fit::Lacks(why) = fit => (why.clone(), config.lease_ms),
+            (Status::Copying(_), ..) if let Fit::Lacks(why) = fit => (why.clone(), 0),
+            (Status::Copying(_), ..) if *fit == Fit::Later => {
+                ("a destination has too little free space for all its moves".into(), 0)
+            }
             (Status::Deleted, ..) => ("the topic was deleted".into(), config.lease_ms),
             (Status::Unexpected(why), ..) => ((*why).into(), config.lease_ms),
             (Status::Electing, ..) => ("the new leader was not elected".into(), config.lease_ms),
@@ -194,6 +203,20 @@ impl<T> Batch<T> {
         self.targets.insert(name(it), target);
         self.moves.push(index);
     }
+}
+
+/// Whether the moves that copy, or are about to, have space. Those that have started claim it first.
+fn fits(plan: &Execution, running: &[usize], view: &View) -> BTreeMap<usize, Fit> {
+    let (mut space, mut fits) = (Space::new(&view.log_dirs), BTreeMap::new());
+    for has_started in [true, false] {
+        for &index in running {
+            let status = view.status(&plan.moves[index]);
+            if matches!((status, has_started), (Status::Copying(_), true) | (Status::NotStarted, false)) {
+                fits.insert(index, space.claim(&plan.moves[index], has_started));
+            }
+        }
+    }
+    fits
 }
 
 /// The next action of a move, or its end. `ending` has the time until which a cancellation is attempted.

@@ -21,7 +21,7 @@ pub(super) struct View {
     pub(super) configs: BTreeMap<ConfigResource, Result<Vec<ConfigEntry>, ApiError>>,
     topics: ByName<DescribedTopic>,
     reassignments: BTreeMap<TopicPartition, Reassignment>,
-    log_dirs: BTreeMap<BrokerId, Vec<LogDir>>,
+    pub(super) log_dirs: BTreeMap<BrokerId, Vec<LogDir>>,
 }
 
 /// Where a move stands.
