@@ -1,7 +1,7 @@
 # A small image with Klamm, configured like Kafka's own: docs/operate/containers.md.
 #
 #     docker build -t klamm .
-#     docker run -p 9092:9092 klamm
+#     docker run -p 127.0.0.1:9092:9092 klamm
 
 FROM docker.io/library/rust:1.95-slim-bookworm AS build
 # jemalloc is built with make.

@@ -21,7 +21,7 @@ services:
   node-1:
     <<: *node
     ports:
-      - "9092:9092"
+      - "127.0.0.1:9092:9092"
     environment:
       <<: *environment
       KAFKA_NODE_ID: 1
@@ -32,7 +32,7 @@ services:
   node-2:
     <<: *node
     ports:
-      - "9093:9092"
+      - "127.0.0.1:9093:9092"
     environment:
       <<: *environment
       KAFKA_NODE_ID: 2
@@ -43,7 +43,7 @@ services:
   node-3:
     <<: *node
     ports:
-      - "9094:9092"
+      - "127.0.0.1:9094:9092"
     environment:
       <<: *environment
       KAFKA_NODE_ID: 3

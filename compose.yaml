@@ -7,7 +7,7 @@ services:
     build: .
     image: klamm
     ports:
-      - "9092:9092"
+      - "127.0.0.1:9092:9092"
     environment:
       KAFKA_LISTENERS: HOST://:9092,PLAINTEXT://:19092
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,PLAINTEXT://broker:19092
