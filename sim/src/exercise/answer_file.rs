@@ -154,6 +154,12 @@ impl AnswerFile {
         entries
     }
 
+    /// Whether the answer to a question or task could not be read.
+    #[doc(hidden)]
+    pub fn has_malformed_answer(&self) -> bool {
+        !self.malformed.is_empty()
+    }
+
     /// The points for each question and task. A malformed answer has its problem as the reason.
     pub fn marks(&self, exercise: &Exercise, key: &Key) -> Vec<Mark> {
         let mut marks = exercise.judge(key, &self.answers);

@@ -10,7 +10,7 @@ use super::measure::{Goal, Measurement, Open};
 use super::stage::{Stage, broker_id, leader};
 use super::story::{Action, ClientKind, Condition, Hears, Scenario, Step, Verb};
 use super::transactions::actor_at;
-use crate::checkers::Violation;
+use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::faults::Wanted;
 use crate::network::NodeId;
@@ -23,6 +23,8 @@ use crate::world::World;
 
 /// Lines of a trace that are kept.
 const TRACE_LINES: usize = 300_000;
+/// The checks that were added or extended after scenario files were first released.
+const NEWER_CHECKS: [Check; 4] = [Check::Meta, Check::Exp, Check::Lim, Check::Fen];
 
 /// How a scenario is played.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,6 +53,8 @@ pub fn play(scenario: &Scenario, seed: u64, flaw: Option<Flaw>, trace: Option<De
 }
 
 /// Plays a scenario in a way of its own.
+///
+/// A check that is newer than the file may detect an expected violation first. The run then continues to the expected check.
 pub fn play_as(scenario: &Scenario, seed: u64, staging: &Staging) -> Outcome {
     let (mut stage, mut world) = set(scenario, seed, staging);
     let mut failure = stage.play(&mut world, staging).err();
@@ -58,6 +62,24 @@ pub fn play_as(scenario: &Scenario, seed: u64, staging: &Staging) -> Outcome {
     if let Some(violation) = world.violation() {
         failure = Some(violation.clone());
     }
+
+    let is_preempted = scenario.expects.with(staging.flaw).flatten().zip(failure.as_ref()).is_some_and(
+        |(expected, found)| NEWER_CHECKS.contains(&found.check) && !expected.checks.contains(&found.check),
+    );
+    let later = is_preempted.then(|| play_past_newer_checks(scenario, seed, staging));
+    let later = later.filter(|outcome| compare(scenario, staging.flaw, outcome).is_ok());
+    later.unwrap_or_else(|| conclude(world, seed, failure))
+}
+
+/// The outcome with the first violation that is not from [`NEWER_CHECKS`].
+fn play_past_newer_checks(scenario: &Scenario, seed: u64, staging: &Staging) -> Outcome {
+    let staging = Staging { goes_on: true, ..staging.clone() };
+    let (mut stage, mut world) = set(scenario, seed, &staging);
+    let ended = stage.play(&mut world, &staging).err();
+    world.goes_on = false;
+
+    let mut violations = world.ledger.violations.iter().chain(&ended);
+    let failure = violations.find(|violation| !NEWER_CHECKS.contains(&violation.check)).cloned();
     conclude(world, seed, failure)
 }
 
