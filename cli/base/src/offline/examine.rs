@@ -19,6 +19,12 @@ use super::{cannot, shown};
 use crate::exit::{Exit, Failure, Outcome};
 use crate::formatting::{draw_uuid, is_formatted, owner};
 
+/// The file in which a restore records the end offset of a controller's metadata log. The restore also marks the next offset as synced, so
+/// that the controller does not vote.
+pub(crate) const RESTORED_END: &str = "klamm.restored.offset";
+/// In place of damage, for such a log. It may lack later records, as expected of a backup.
+pub(crate) const AS_RESTORED: &str = "it was restored from a backup";
+
 /// Segments that were checked while they were copied or verified, by path.
 pub(crate) type Scans = BTreeMap<PathBuf, SegmentScan>;
 
@@ -195,7 +201,12 @@ pub(crate) fn read_metadata(directory: &Path, cluster_id: ClusterId) -> Result<M
     // An invalid batch beyond the synced offset is an interrupted write.
     if copy.end() < synced(&files::metadata_partition()) {
         let short = format!("it ends at offset {}, and the node has synced later records", copy.end());
-        copy.damage = bad_snapshot.or(stopped).or(Some(short));
+        let restored_end =
+            fs::read_to_string(directory.join(RESTORED_END)).ok().and_then(|end| end.trim().parse().ok());
+        let is_as_restored =
+            restored_end == Some(copy.end()) && synced(&files::metadata_partition()) == copy.end() + 1;
+        copy.damage =
+            bad_snapshot.or(stopped).or(Some(if is_as_restored { AS_RESTORED.to_owned() } else { short }));
     }
     Ok(copy)
 }

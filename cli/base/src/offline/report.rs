@@ -36,6 +36,7 @@ pub(crate) fn count(assessment: &Assessment<'_>, coverage: Coverage) -> usize {
 pub(crate) fn damage(node: &NodeState) -> Vec<String> {
     let metadata =
         node.metadata.iter().filter_map(|copy| Some(("the metadata log".to_owned(), copy.damage.as_ref()?)));
+    let metadata = metadata.filter(|(_, why)| *why != super::examine::AS_RESTORED);
     let replicas = node.replicas.iter().filter_map(|it| Some((it.name.to_string(), it.damage.as_ref()?)));
     let line = |(log, why)| super::printable(&format!("{log} on node {} is incomplete: {why}", node.id));
     metadata.chain(replicas).map(line).collect()

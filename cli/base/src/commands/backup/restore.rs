@@ -19,7 +19,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::formatting::{META_PROPERTIES, draw_uuid};
 use crate::offline::copy::{Destination, Owner, Streamer, check_space, sync_directory, sync_parent};
-use crate::offline::examine::{Scans, entries, examine};
+use crate::offline::examine::{RESTORED_END, Scans, entries, examine};
 use crate::offline::install::write_log;
 use crate::offline::manifest::{Contents, Entry, is_plain_name};
 use crate::offline::part::{Part, Parts, damaged};
@@ -238,7 +238,8 @@ fn begin(directory: &Path, part: &Part, index: usize) -> Outcome {
     let mut names: BTreeSet<String> =
         files_of(part, index).map(|entry| format!("{}\n", entry.top_name())).collect();
     names.insert(format!("{METADATA_LOG}\n"));
-    names.extend([META_PROPERTIES, RECOVERY_POINTS].map(|name| format!("{name}\n{name}.tmp\n")));
+    names
+        .extend([META_PROPERTIES, RECOVERY_POINTS, RESTORED_END].map(|name| format!("{name}\n{name}.tmp\n")));
     Owner::of(directory).write(&directory.join(RESTORE_MARKER), &names.into_iter().collect::<Vec<_>>())?;
     sync_directory(directory)
 }
@@ -299,6 +300,8 @@ fn distrust(target: &Target, state: &NodeState) -> Outcome {
         Owner::of(directory).replace(&directory.join(META_PROPERTIES), &content)?;
     }
     let Some(metadata) = state.metadata.as_ref().filter(|_| state.is_controller) else { return Ok(()) };
+    let end = format!("{}\n", metadata.end());
+    Owner::of(&target.directories[0]).replace(&target.directories[0].join(RESTORED_END), end.as_bytes())?;
     let path = target.directories[0].join(RECOVERY_POINTS);
     let content = files::recovery_points_after_restore(&fs::read(&path).unwrap_or_default(), metadata.end());
     Owner::of(&target.directories[0]).replace(&path, &content)
