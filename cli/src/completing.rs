@@ -2,13 +2,15 @@
 //!
 //! The script of `klamm completion` calls the binary with [`VARIABLE`] set and the line so far behind `--`.
 
+mod bash;
+
 use std::env;
 use std::ffi::OsStr;
 use std::time::Duration;
 
 use clap::{Arg, Command, CommandFactory as _};
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
-use clap_complete::env::CompleteEnv;
+use clap_complete::env::{CompleteEnv, Elvish, Fish, Powershell, Shells, Zsh};
 use klamm_client::admin::{AdminCall, AdminReply};
 use klamm_core::flaw::Flaw;
 
@@ -25,7 +27,11 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Answers a shell that asks, and ends the process then.
 pub fn maybe_answer() {
-    CompleteEnv::with_factory(|| with_names(describe(Klamm::command()))).var(VARIABLE).complete();
+    let shells = Shells(&[&bash::WholeWords, &Elvish, &Fish, &Powershell, &Zsh]);
+    CompleteEnv::with_factory(|| with_names(describe(Klamm::command())))
+        .var(VARIABLE)
+        .shells(shells)
+        .complete();
 }
 
 /// The command with what may stand for its arguments.
@@ -62,7 +68,19 @@ fn names_of(path: &str, arg: &Arg) -> Option<fn() -> Vec<String>> {
 
 fn matching(names: Vec<String>, current: &OsStr) -> Vec<CompletionCandidate> {
     let begun = current.to_string_lossy();
-    names.into_iter().filter(|name| name.starts_with(&*begun)).map(CompletionCandidate::new).collect()
+    names
+        .into_iter()
+        .filter(|name| name.starts_with(&*begun) && is_plain(name))
+        .map(CompletionCandidate::new)
+        .collect()
+}
+
+/// Whether every shell reads a name as one literal word, and the command does not take it for an option.
+///
+/// Any client chooses the name of its group, and bash and PowerShell insert a candidate without quotes.
+fn is_plain(name: &str) -> bool {
+    name.starts_with(|first: char| first.is_alphanumeric() || first == '_')
+        && name.chars().all(|character| character.is_alphanumeric() || "._-/:+".contains(character))
 }
 
 fn topics() -> Vec<String> {
@@ -98,6 +116,8 @@ fn flaws() -> Vec<String> {
 /// The cluster that the line names so far.
 fn cluster() -> ClusterOptions {
     let words: Vec<String> = env::args().skip_while(|word| word != "--").skip(1).collect();
+    let words =
+        if env::var_os(VARIABLE).is_some_and(|shell| shell == "bash") { bash::joined(&words) } else { words };
     let profile = words.windows(2).find(|pair| pair[0] == "--profile").map(|pair| pair[1].clone());
     let given = Given { servers: server_in(&words).is_some(), config: false, profile };
     let defaults = Defaults::resolve(given).unwrap_or_default();
@@ -116,6 +136,17 @@ fn server_in(words: &[String]) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Goal: a name that a shell would interpret is not offered.
+    #[test]
+    fn only_literal_names_are_offered() {
+        let plain = ["orders", "__consumer_offsets", "team/billing.v2-eu", "bestellungen-ä"];
+        let special = "$`'\"\\;&|<>(){}[]*?!#~,=@% \t\n\u{b}\u{1b}\u{202e}\u{2018}".chars();
+        let others = special.map(|character| format!("orders{character}x")).chain(["--force".to_owned()]);
+
+        let offered = matching(plain.map(str::to_owned).into_iter().chain(others).collect(), OsStr::new(""));
+        assert_eq!(offered.iter().map(CompletionCandidate::get_value).collect::<Vec<_>>(), plain);
+    }
 
     /// Goal: topics, groups, scenarios and flaws are offered where they are meant, and a new topic is not.
     #[test]
