@@ -8,7 +8,7 @@ use klamm_wire::Str;
 
 use super::consumer_groups::{assignment, delete, width};
 use super::group_options::GroupOptions;
-use super::streams_reset::{delete_topics, is_internal};
+use super::streams_reset::{delete_topics, is_internal, is_of_another};
 use crate::connection::{AdminSession, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -70,7 +70,12 @@ impl KafkaStreamsGroups {
         }
         let (known, failure) = split("", admin.describe_topics(None)?, Str::to_string);
         failure.map_or(Ok(()), Err)?;
-        delete_topics(admin, known.into_keys().filter(is_theirs).collect())
+        let all: Vec<Str> =
+            admin.list_groups()?.into_keys().filter(|group| !groups.contains(group)).collect();
+        let is_only_theirs = |topic: &Str| {
+            groups.iter().any(|group| is_internal(topic, group) && !is_of_another(topic, group, &all))
+        };
+        delete_topics(admin, known.into_keys().filter(is_only_theirs).collect())
     }
 
     fn describe_group(&self, context: &Context, admin: &mut AdminSession, group: &Str) -> Outcome {

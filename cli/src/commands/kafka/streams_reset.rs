@@ -13,6 +13,7 @@ use crate::connection::{AdminSession, all_or_failure, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::{Place, plan_reset, select_partitions};
+use crate::logging::say;
 use crate::render::print_line;
 
 /// Lets an application of Kafka Streams begin anew, with the flags of Kafka's tool. What it keeps on its own disks has to be deleted
@@ -55,7 +56,16 @@ impl KafkaStreamsApplicationReset {
         };
         let mut admin = AdminSession::open(&server.options()?)?;
         let group: Str = self.application_id.as_str().into();
-        let (groups, _) = split("", admin.describe_groups(vec![group.clone()])?, ToString::to_string);
+        let listed = admin.list_groups()?;
+        let described = match listed
+            .get(&group)
+            .is_some_and(|listed| listed.group_type.eq_ignore_ascii_case("streams"))
+        {
+            true => admin.describe_streams_group(group.clone())?,
+            false => admin.describe_groups(vec![group.clone()])?,
+        };
+        let (groups, failure) = split("cannot describe the group", described, ToString::to_string);
+        failure.map_or(Ok(()), Err)?;
         if let Some(members) = groups.get(&group).map(|group| group.members.len()).filter(|count| *count > 0)
         {
             let why = format!("its group has {members} members");
@@ -71,7 +81,7 @@ impl KafkaStreamsApplicationReset {
         failure.map_or(Ok(()), Err)?;
         let known: BTreeSet<&str> = topics.keys().map(|name| &**name).collect();
         let missing = self.move_offsets(&mut admin, &group, &known)?;
-        self.delete_topics(&mut admin, &known)?;
+        self.delete_topics(&mut admin, &known, &Vec::from_iter(listed.into_keys()))?;
         if missing.is_empty() {
             return Ok(());
         }
@@ -124,7 +134,7 @@ impl KafkaStreamsApplicationReset {
         Ok(missing)
     }
 
-    fn delete_topics(&self, admin: &mut AdminSession, known: &BTreeSet<&str>) -> Outcome {
+    fn delete_topics(&self, admin: &mut AdminSession, known: &BTreeSet<&str>, groups: &[Str]) -> Outcome {
         // Those that are named may be called like one by chance.
         let named: Vec<&String> = self.input_topics.iter().chain(&self.intermediate_topics).collect();
         let own = |topic: &&str| {
@@ -136,7 +146,12 @@ impl KafkaStreamsApplicationReset {
             let why = format!("{other} is not one of {}", inferred.join(", "));
             return Err(Failure::new(Exit::Usage, "Invalid topic specified for --internal-topics", why));
         }
-        let topics = if wanted.is_empty() { inferred } else { wanted };
+        let mut topics = wanted;
+        if topics.is_empty() {
+            topics.extend(
+                inferred.into_iter().filter(|topic| !is_of_another(topic, &self.application_id, groups)),
+            );
+        }
         print_line(&format!("Deleting internal topics [{}]", topics.join(", ")));
         if !self.dry_run {
             delete_topics(admin, topics.into_iter().map(Into::into).collect())?;
@@ -152,6 +167,15 @@ pub(super) fn delete_topics(admin: &mut AdminSession, topics: Vec<Str>) -> Outco
         all_or_failure("cannot delete internal topics", admin.delete_topics(topics)?)?;
     }
     Ok(())
+}
+
+/// Whether an internal topic of `application` also fits a group with a longer id, as `app-v2-counts-changelog` fits `app` and `app-v2`.
+/// Reports that it is kept.
+pub(super) fn is_of_another(topic: &str, application: &str, groups: &[Str]) -> bool {
+    let other = groups.iter().find(|group| group.len() > application.len() && is_internal(topic, group));
+    other
+        .inspect(|other| say(&format!("keeping {topic}, which may belong to {other}; name it to delete it")))
+        .is_some()
 }
 
 /// Whether Kafka Streams has made a topic for an application.
@@ -175,6 +199,15 @@ pub(super) fn is_internal(topic: &str, application: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Goal: the state of an application whose id starts with this one's is not deleted.
+    #[test]
+    fn topics_of_another_application_are_kept() {
+        let groups = ["app", "app-v2", "app-counts"].map(Str::from);
+        assert!(is_of_another("app-v2-counts-changelog", "app", &groups));
+        assert!(!is_of_another("app-v2-counts-changelog", "app-v2", &groups));
+        assert!(!is_of_another("app-counts-changelog", "app", &groups));
+    }
 
     /// Goal: only what Kafka Streams has made is deleted. Source: `StreamsResetterTest`.
     #[test]
