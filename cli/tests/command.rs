@@ -57,6 +57,9 @@ fn answers_to_an_exercise_get_their_points() {
     assert_eq!(run(&["lab", "check", "04-acks", &right]).status.code(), Some(0));
     assert_eq!(run(&["lab", "check", "04-acks", &wrong]).status.code(), Some(3));
     assert_eq!(run(&["lab", "check", "04-ack", &right]).status.code(), Some(2));
+    let correct = std::fs::read_to_string(&right).expect("a file");
+    std::fs::write(path("malformed.txt"), correct.replacen(" = ", " ", 1)).expect("a file");
+    assert_eq!(run(&["lab", "check", "04-acks", &path("malformed.txt")]).status.code(), Some(2));
     std::fs::create_dir(path("all")).expect("a folder");
     std::fs::copy(&right, path("all/ann.txt")).expect("a copy");
     std::fs::write(path("all/=bob.txt"), b"\xff\xfe").expect("a file");

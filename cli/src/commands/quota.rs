@@ -97,7 +97,8 @@ impl Quota {
     pub(super) fn run(self, context: &Context) -> Outcome {
         let (entity, changes) = match self.action {
             Action::List(whose) => {
-                return list(context, &mut AdminSession::open(&self.cluster)?, &whose.entity());
+                print(context, &describe(&mut AdminSession::open(&self.cluster)?, &whose.entity())?);
+                return Ok(());
             }
             Action::Set { whose, quotas } => (whose.needed()?, parse(&quotas)?),
             Action::Unset { whose, quotas } => {
@@ -111,9 +112,14 @@ impl Quota {
             let why = format!("{} has no quota {missing}", whom(&entity));
             return Err(Failure::new(Exit::Failure, "cannot remove the quota", why));
         }
-        let changed = admin.alter_quotas(entity.clone(), changes)?;
+        let changed = admin.alter_quotas(entity.clone(), changes.clone())?;
         changed.map_err(|error| Failure::new(Exit::Failure, "cannot change quotas", error))?;
-        list(context, &mut admin, &entity)
+
+        // The broker that describes the quotas may not have received the change yet.
+        let mut found = describe(&mut admin, &entity)?;
+        apply(&mut found, entity, changes);
+        print(context, &found);
+        Ok(())
     }
 }
 
@@ -136,23 +142,29 @@ fn describe(admin: &mut AdminSession, entity: &Entity) -> Result<QuotasByEntity,
     found.map_err(|error| Failure::new(Exit::Failure, "cannot show quotas", error))
 }
 
-/// Prints the quotas of an entity. Whoever names nobody sees everybody.
-fn list(context: &Context, admin: &mut AdminSession, entity: &Entity) -> Outcome {
-    let found = describe(admin, entity)?;
+fn apply(found: &mut QuotasByEntity, entity: Entity, changes: BTreeMap<Str, Option<F64>>) {
+    let quotas = found.entry(entity).or_default();
+    for (key, value) in changes {
+        match value {
+            Some(value) => quotas.insert(key, value),
+            None => quotas.remove(&key),
+        };
+    }
+    found.retain(|_, quotas| !quotas.is_empty());
+}
+
+fn print(context: &Context, found: &QuotasByEntity) {
     if context.is_json() {
-        print_json(&Value::Array(found.iter().map(as_json).collect()));
-        return Ok(());
+        return print_json(&Value::Array(found.iter().map(as_json).collect()));
     }
     if found.is_empty() {
-        print_line("no quotas");
-        return Ok(());
+        return print_line("no quotas");
     }
     let rows = found.iter().flat_map(|(entity, values)| {
         let row = |(key, value): (&Str, &F64)| vec![whom(entity), key.to_string(), value.get().to_string()];
         values.iter().map(row)
     });
     print_table(context, &["WHO", "QUOTA", "VALUE"], rows.collect());
-    Ok(())
 }
 
 fn whom(entity: &Entity) -> String {
@@ -169,4 +181,22 @@ fn as_json((entity, values): (&Entity, &BTreeMap<Str, F64>)) -> Value {
         entity.parts().map(|(entity_type, name)| (entity_type.to_owned(), json!(name.map(|name| &**name))));
     let values = values.iter().map(|(key, value)| (key.to_string(), json!(value.get())));
     json!({ "for": whose.collect::<Map<_, _>>(), "quotas": values.collect::<Map<_, _>>() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the result of a change is shown, also if the broker still describes the state before it.
+    #[test]
+    fn a_change_is_shown_before_the_broker_has_it() {
+        let entity = Entity { user: Part::Default, ..Entity::default() };
+        let (key, rate) = (Str::from("producer_byte_rate"), F64::from(1_000.0));
+        let mut found = QuotasByEntity::new();
+
+        apply(&mut found, entity.clone(), [(key.clone(), Some(rate))].into());
+        assert_eq!(found[&entity][&key], rate);
+        apply(&mut found, entity, [(key, None)].into());
+        assert!(found.is_empty());
+    }
 }

@@ -123,8 +123,8 @@ Without an answer file, the command validates your own exercise and prints its c
 
 Exit codes:
   0  all answers are correct
-  2  the exercise or the file cannot be read
-  3  an answer is wrong, malformed or missing")]
+  2  the exercise, the file or an answer cannot be read
+  3  an answer is wrong or missing")]
 pub(super) struct Check {
     /// The name of a built-in exercise, or the folder of your own
     exercise: String,
@@ -168,7 +168,8 @@ impl Check {
             marks.iter().filter(|mark| mark.reason.is_some()).map(|mark| mark.id.as_str()).collect();
         if !wrong.is_empty() {
             let why = format!("wrong or missing answers: {}", wrong.join(", "));
-            return Err(Failure::new(Exit::Violation, format!("{points} of {of} points"), why)
+            let exit = if answers.has_malformed_answer() { Exit::Usage } else { Exit::Violation };
+            return Err(Failure::new(exit, format!("{points} of {of} points"), why)
                 .next(format!("to see the run: klamm lab --exercise {}", quoted(&self.exercise))));
         }
         if !context.is_json() {

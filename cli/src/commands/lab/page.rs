@@ -18,13 +18,14 @@ use crate::lab;
 use crate::render::print_line;
 use crate::text;
 
-/// Below the HTTP ports of `klamm serve`, which count up from 9404 with each node.
-const DEFAULT_PORT: u16 = 9400;
+/// Browsers store answers for each port, and both have been the default. 9405 is also the HTTP port of the second node of
+/// `klamm serve --nodes`.
+const DEFAULT_PORTS: [u16; 2] = [9405, 9400];
 
 /// The page, as `klamm lab` opens it.
 #[derive(Debug, Args)]
 pub(super) struct Page {
-    /// Port on 127.0.0.1; 0 selects a free one [default: 9400, or a free port if that is in use]
+    /// Port on 127.0.0.1; 0 selects a free one [default: 9405, else 9400, else a free port]
     #[arg(long)]
     port: Option<u16>,
     /// Scenario to open: a built-in name, a scenario file, or a saved session
@@ -89,14 +90,16 @@ impl Page {
 
     /// Opens the requested port. Only the default port is replaced by a free one when it is in use.
     async fn bind(&self) -> Result<LocalPages, Failure> {
-        let port = self.port.unwrap_or(DEFAULT_PORT);
-        let bound = match LocalPages::bind(port).await {
-            Err(error) if self.port.is_none() && error.kind() == io::ErrorKind::AddrInUse => {
-                eprintln!("Port {port} is in use, so the lab uses a free port.");
-                LocalPages::bind(0).await
+        let mut port = self.port.unwrap_or(DEFAULT_PORTS[0]);
+        let mut bound = LocalPages::bind(port).await;
+        for next in [DEFAULT_PORTS[1], 0] {
+            if self.port.is_none()
+                && bound.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+            {
+                eprintln!("Port {port} is in use, so the lab tries another one.");
+                (port, bound) = (next, LocalPages::bind(next).await);
             }
-            bound => bound,
-        };
+        }
         bound.map_err(|error| {
             Failure::new(Exit::Failure, format!("cannot open port {port}"), error)
                 .next("use --port 0 to select a free port")
