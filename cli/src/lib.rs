@@ -9,6 +9,7 @@ pub mod help;
 mod kafka_arguments;
 #[cfg(feature = "laboratory")]
 mod lab;
+mod listing;
 #[cfg(feature = "laboratory")]
 mod pages;
 pub mod profiles;

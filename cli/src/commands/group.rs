@@ -8,6 +8,7 @@ use crate::connection::{AdminSession, ClusterOptions, split, split_named};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::{PartitionLag, Place, ResetTo, plan_reset, select_partitions, topic_lag};
+use crate::listing::completed;
 use crate::logging::say;
 use crate::render::{counted, print_json, print_line, print_table};
 use crate::when::parse_time;
@@ -35,9 +36,12 @@ enum Action {
     Reset {
         /// Group id
         group: String,
-        /// TOPIC or TOPIC:0,1,2; may be repeated [default: all topics with committed offsets]
+        /// TOPIC or TOPIC:0,1,2; may be repeated [default: the partitions with committed offsets]
         #[arg(short = 'T', long = "topic", value_name = "TOPIC[:PARTITIONS]")]
         topics: Vec<String>,
+        /// Also reset the partitions of the group's topics that have no committed offset
+        #[arg(long, conflicts_with = "topics")]
+        all_partitions: bool,
         #[command(flatten)]
         to: To,
         /// Show the new offsets and change nothing
@@ -90,8 +94,8 @@ impl Group {
         match self.action {
             Action::List => list(context, &mut admin),
             Action::Describe { group } => describe(context, &mut admin, &group.into()),
-            Action::Reset { group, topics, to, dry_run } => {
-                reset(context, &mut admin, &group.into(), &topics, &to.resolve(), dry_run)
+            Action::Reset { group, topics, all_partitions, to, dry_run } => {
+                reset(context, &mut admin, &group.into(), (&topics, all_partitions), &to.resolve(), dry_run)
             }
             Action::Delete { groups } => {
                 let groups = groups.into_iter().map(Into::into).collect();
@@ -116,15 +120,13 @@ fn list(context: &Context, admin: &mut AdminSession) -> Outcome {
         print_json(&groups.values().map(entry).collect::<Value>());
         return Ok(());
     }
-    let (groups, are_all) = admin.list_groups_soon()?;
+    let soon = admin.list_groups_soon()?;
+    let (groups, outcome) = completed(soon, || admin.list_groups());
     let rows = groups
         .values()
         .map(|group| vec![group.group_id.to_string(), group.state.to_string(), group.group_type.to_string()]);
     print_table(context, &["GROUP", "STATE", "TYPE"], rows.collect());
-    if !are_all {
-        say("a broker did not respond; its groups are not shown until another coordinator takes over");
-    }
-    Ok(())
+    outcome
 }
 
 fn describe(context: &Context, admin: &mut AdminSession, group: &Str) -> Outcome {
@@ -191,13 +193,20 @@ fn reset(
     context: &Context,
     admin: &mut AdminSession,
     group: &Str,
-    topics: &[String],
+    (topics, all_partitions): (&[String], bool),
     to: &ResetTo,
     dry_run: bool,
 ) -> Outcome {
     let place = Place::of(admin, group)?;
     let selected = if topics.is_empty() {
-        place.default_selection(admin, to)?
+        let mut selected = place.default_selection(admin, to)?;
+        let uncommitted = selected.iter().filter(|name| !place.offsets.contains_key(name)).count();
+        if uncommitted > 0 && !all_partitions {
+            selected.retain(|name| place.offsets.contains_key(name));
+            let partitions = counted(uncommitted, "partition");
+            say(&format!("skipped {partitions} without a committed offset; --all-partitions includes them"));
+        }
+        selected
     } else {
         select_partitions(admin, topics)?
     };

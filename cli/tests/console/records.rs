@@ -139,7 +139,11 @@ fn lag_counts_partitions_without_a_committed_offset() {
     let lags: Vec<_> = partitions.map(|it| (it["committed"].as_i64(), it["lag"].as_i64())).collect();
     assert_eq!(lags, [(Some(1), Some(3)), (None, Some(4)), (None, Some(4))]);
     assert_eq!(json("top")["groups"][0]["lag"], 11);
-    assert_eq!(json("group reset g --latest --dry-run")["offsets"].as_array().map(Vec::len), Some(3));
+    assert_eq!(json("group reset g --latest --dry-run")["offsets"].as_array().map(Vec::len), Some(1));
+    assert_eq!(
+        json("group reset g --latest --all-partitions -n")["offsets"].as_array().map(Vec::len),
+        Some(3)
+    );
     assert_eq!(json("group reset g --shift 1 --dry-run")["offsets"].as_array().map(Vec::len), Some(1));
     assert!(
         admin

@@ -8,14 +8,17 @@ mod moves;
 mod no_quorum;
 mod offline;
 mod partitions;
+mod probe;
 mod replace_controller;
 mod risks;
 mod safe_to_stop;
 mod state;
 mod status;
+mod unclean;
 mod voters;
 
 pub(in crate::commands) use features::parse_level;
+pub(in crate::commands) use unclean::elect_uncleanly;
 
 use std::time::Duration;
 
@@ -26,7 +29,7 @@ use serde_json::{Value, json};
 use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::Outcome;
-use crate::logging::say;
+use crate::listing::completed;
 use control::Local;
 use decommission::{Decommission, Unregister};
 use directories::Move;
@@ -120,7 +123,7 @@ impl Cluster {
             Action::LogDirs { partitions } => {
                 log_dirs(context, &mut AdminSession::open(&self.cluster)?, partitions)
             }
-            Action::Elect(elect) => elect.run(context, &mut AdminSession::open(&self.cluster)?),
+            Action::Elect(elect) => elect.run(context, &self.cluster),
             Action::Reassign(reassign) => reassign.run(context, &mut AdminSession::open(&self.cluster)?),
             Action::Move(replicas) => replicas.run(context, &mut AdminSession::open(&self.cluster)?),
             Action::Features(features) => features.run(context, &mut AdminSession::open(&self.cluster)?),
@@ -138,11 +141,12 @@ impl Cluster {
 }
 
 fn log_dirs(context: &Context, admin: &mut AdminSession, partitions: bool) -> Outcome {
-    // People see what is known, scripts wait for all of it.
-    let (brokers, are_all) = if context.is_json() {
-        (admin.describe_log_dirs()?, true)
+    // A table shows what is known even if a broker never responds.
+    let (brokers, outcome) = if context.is_json() {
+        (admin.describe_log_dirs()?, Ok(()))
     } else {
-        admin.describe_log_dirs_soon()?
+        let soon = admin.describe_log_dirs_soon()?;
+        completed(soon, || admin.describe_log_dirs())
     };
     let dirs = || brokers.iter().flat_map(|(broker, dirs)| dirs.iter().map(move |dir| (broker, dir)));
     if context.is_json() {
@@ -189,8 +193,5 @@ fn log_dirs(context: &Context, admin: &mut AdminSession, partitions: bool) -> Ou
         });
         print_table(context, &["BROKER", "DIRECTORY", "PARTITIONS", "SIZE", "FREE"], rows.collect());
     }
-    if !are_all {
-        say("a broker did not respond; its log directories are not shown");
-    }
-    Ok(())
+    outcome
 }

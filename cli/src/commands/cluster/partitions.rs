@@ -8,9 +8,9 @@ use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
 use serde_json::{Value, json};
 
-use super::moves;
 use super::offline::{self, Offline};
-use crate::connection::{AdminSession, split, split_named};
+use super::{moves, unclean};
+use crate::connection::{AdminSession, ClusterOptions, split, split_named};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
@@ -22,7 +22,7 @@ use crate::throttling;
 pub(super) struct Elect {
     /// Topics, or single partitions as TOPIC:PARTITION; all topics if none is given
     names: Vec<String>,
-    /// If no in-sync or eligible replica is available, elect an out-of-sync one; this can lose records
+    /// If no in-sync or eligible replica is available, elect the most complete other one; this can lose records
     #[arg(long)]
     unclean: bool,
     /// Show the offline partitions and the records that an election would lose; change nothing
@@ -61,18 +61,18 @@ pub(super) struct Reassign {
 }
 
 impl Elect {
-    pub(super) fn run(&self, context: &Context, admin: &mut AdminSession) -> Outcome {
-        let kind = if self.unclean { ElectionType::Unclean } else { ElectionType::Preferred };
+    pub(super) fn run(&self, context: &Context, options: &ClusterOptions) -> Outcome {
+        let admin = &mut AdminSession::open(options)?;
         let wanted = if self.names.is_empty() { None } else { Some(chosen(admin, &self.names)?) };
-        if self.unclean {
-            let offline = self.offline(admin, wanted.as_ref())?;
-            if self.dry_run {
-                tell_costs(context, &offline);
-                return Ok(());
-            }
-            offline.iter().for_each(|it| say(&format!("{}: {}", it.name(), it.cost())));
+        let wanted: Option<BTreeSet<_>> = wanted.map(|replicas| replicas.into_keys().collect());
+        if self.dry_run {
+            tell_costs(context, &unclean::assess(admin, options, wanted.as_ref())?);
+            return Ok(());
         }
-        let results = admin.elect_leaders(kind, wanted.map(|replicas| replicas.into_keys().collect()))?;
+        let results = match self.unclean {
+            true => unclean::elect_uncleanly(admin, options, wanted)?,
+            false => admin.elect_leaders(ElectionType::Preferred, wanted)?,
+        };
         let word = |result: &Result<(), ApiError>| match result {
             Ok(()) => "elected".to_owned(),
             Err(error) if error.code == ErrorCode::ELECTION_NOT_NEEDED => "election not needed".to_owned(),
@@ -81,22 +81,6 @@ impl Elect {
         told(context, &results, word);
         let is_bad = |error: &ApiError| error.code != ErrorCode::ELECTION_NOT_NEEDED;
         refused("some elections failed", results, is_bad)
-    }
-}
-
-impl Elect {
-    /// Partitions without a leader, among those that are meant.
-    fn offline(
-        &self,
-        admin: &mut AdminSession,
-        wanted: Option<&BTreeMap<TopicPartition, Vec<i32>>>,
-    ) -> Result<Vec<Offline>, Failure> {
-        let topics = wanted.map(|wanted| wanted.keys().map(|name| name.topic.clone()).collect());
-        let topics = admin.describe_topics(topics)?;
-        let topics = topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?))).collect();
-        let mut offline = offline::find(admin, &topics, true);
-        offline.retain(|it| wanted.is_none_or(|wanted| wanted.contains_key(it.name())));
-        Ok(offline)
     }
 }
 

@@ -9,6 +9,7 @@ use klamm_client::operations::safety::{PartitionView, Reason, StopCheck};
 use klamm_core::types::TopicPartition;
 use serde_json::{Value, json};
 
+use super::probe::Probe;
 use super::state::{self, Nodes};
 use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
@@ -19,6 +20,10 @@ use crate::topic_configs;
 
 /// The pause between two checks of `--wait`.
 const RETRY: Duration = Duration::from_millis(500);
+/// How long the first check waits for a broker. It doubles after each check that finds an unresponsive one.
+const PATIENCE_MIN: Duration = Duration::from_millis(1_500);
+/// Longer than a busy broker needs, and shorter than the default `--timeout`.
+const PATIENCE_MAX: Duration = Duration::from_secs(24);
 
 /// Checks whether a node can be stopped.
 #[derive(Debug, Args)]
@@ -39,9 +44,18 @@ impl SafeToStop {
         let may_retry =
             || self.wait.is_some_and(|limit| limit.is_none_or(|it| started.elapsed().as_secs() < it));
         let mut admin = AdminSession::open(options)?;
+        let (mut probe, mut patience) = (Probe::open(options)?, PATIENCE_MIN);
+        // A check may wait twice, and should not last much longer than `--wait`.
+        let patience_max = self.wait.flatten().map_or(PATIENCE_MAX, |limit| Duration::from_secs(limit / 8));
+        let patience_max = patience_max.clamp(PATIENCE_MIN, PATIENCE_MAX);
         let mut announced = String::new();
         let reasons = loop {
-            let obstacle = match self.check(&mut admin) {
+            let checked = self.check(&mut admin, &mut probe, patience);
+            let is_silent = |reason: &Reason| matches!(reason, Reason::UnresponsiveBrokers(_));
+            if checked.as_ref().is_ok_and(|reasons| reasons.iter().any(is_silent)) {
+                patience = (patience * 2).min(patience_max);
+            }
+            let obstacle = match checked {
                 // Waiting does not change a replication factor.
                 Ok(reasons) if reasons.iter().all(Reason::is_unavoidable) || !may_retry() => break reasons,
                 Ok(reasons) => reasons.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
@@ -60,9 +74,13 @@ impl SafeToStop {
         self.report(context, &reasons)
     }
 
-    fn check(&self, admin: &mut AdminSession) -> Result<Vec<Reason>, Failure> {
-        let responsive = admin.describe_apis_soon()?;
-        let Some(nodes) = Nodes::watch(admin, false)? else {
+    fn check(
+        &self,
+        admin: &mut AdminSession,
+        probe: &mut Probe,
+        patience: Duration,
+    ) -> Result<Vec<Reason>, Failure> {
+        let Some(nodes) = Nodes::watch_for(admin, false, patience)? else {
             return Ok(StopCheck::new(self.id, None, BTreeSet::new()).reasons([]));
         };
         if !nodes.is_registered(self.id) && current_replica(nodes.liveness.quorum(), self.id).is_none() {
@@ -70,7 +88,8 @@ impl SafeToStop {
             return Err(Failure::new(Exit::Failure, format!("cannot check node {}", self.id), why)
                 .next("`klamm cluster status` lists the nodes"));
         }
-        let (mut topics, hidden) = state::topics(admin)?;
+        let responsive = probe.log_dirs(patience)?;
+        let (mut topics, hidden) = state::topics_in(admin, &responsive)?;
         topics.retain(|_, topic| topic.partitions.values().any(|it| it.replicas.contains(&self.id)));
         let configs = topic_configs::read(admin, topics.keys(), ["min.insync.replicas"])?;
         let mut check = StopCheck::new(self.id, Some(&nodes.liveness), nodes.unfenced());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use klamm_client::admin::{ClusterBroker, DescribedPartition, DescribedTopic};
+use klamm_client::admin::{ClusterBroker, DescribedPartition, DescribedTopic, LogDir};
 use klamm_client::operations::quorum::Liveness;
 use klamm_core::types::TopicPartition;
 use klamm_wire::{ErrorCode, Str};
@@ -34,6 +34,16 @@ impl Nodes {
     /// Watches the quorum until every node is confirmed, or [`Liveness::WINDOW_MS`] is over. With `settle`, it then waits
     /// until silent brokers are fenced. `None` without an active controller; the session is blocked by its request then.
     pub(super) fn watch(admin: &mut AdminSession, settle: bool) -> Result<Option<Self>, Failure> {
+        Self::watch_for(admin, settle, Duration::ZERO)
+    }
+
+    /// The same with a longer window, for nodes that are slow.
+    pub(super) fn watch_for(
+        admin: &mut AdminSession,
+        settle: bool,
+        window: Duration,
+    ) -> Result<Option<Self>, Failure> {
+        let window = window.max(Duration::from_millis(Liveness::WINDOW_MS));
         let Some(first) = admin.describe_quorum_within(CONTROLLER_WAIT)? else { return Ok(None) };
         let (mut liveness, started) = (Liveness::new(first), Instant::now());
         loop {
@@ -43,7 +53,7 @@ impl Nodes {
             let nodes = Self { brokers: admin.describe_cluster()?.brokers, liveness };
             let is_settled =
                 !settle || nodes.unfenced() == nodes.running() || started.elapsed() >= FENCING_WAIT;
-            let is_over = is_settled && started.elapsed() >= Duration::from_millis(Liveness::WINDOW_MS);
+            let is_over = is_settled && started.elapsed() >= window;
             if is_over || nodes.liveness.is_complete(nodes.unfenced()) {
                 return Ok(Some(nodes));
             }
@@ -78,6 +88,14 @@ impl Nodes {
 /// Brokers silently omit topics without the Describe permission, but DescribeLogDirs lists every partition.
 pub(super) fn topics(admin: &mut AdminSession) -> Result<(Topics, usize), Failure> {
     let (directories, _) = admin.describe_log_dirs_soon()?;
+    topics_in(admin, &directories)
+}
+
+/// The same with log directories that are already known.
+pub(super) fn topics_in(
+    admin: &mut AdminSession,
+    directories: &BTreeMap<i32, Vec<LogDir>>,
+) -> Result<(Topics, usize), Failure> {
     let mut described = admin.describe_topics(None)?;
     let stored = directories.values().flatten().flat_map(|directory| directory.replicas.keys());
     let missing: BTreeSet<Str> =

@@ -36,7 +36,7 @@ pub(super) fn run(context: &Context, options: &ClusterOptions) -> Outcome {
         quorum = blocked.describe_quorum_within(wait)?;
     }
     let (loads, ills) = sum(&topics);
-    let offline = offline::find(&mut admin, &topics, quorum.is_some());
+    let offline = offline::find(&mut admin, options, &topics, quorum.is_some());
     let warnings = match &quorum {
         Some(quorum) => {
             [quorum_warnings(quorum), risks::find(&mut admin, &cluster.brokers, quorum, &topics)].concat()

@@ -10,6 +10,7 @@ use klamm_wire::ErrorCode;
 
 use super::reassign_partitions::read_json;
 use super::{KafkaServer, exactly_one};
+use crate::commands::cluster::elect_uncleanly;
 use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -41,7 +42,7 @@ pub struct KafkaLeaderElection {
 enum Election {
     /// Elect the preferred replica
     Preferred,
-    /// Elect an out-of-sync replica if necessary; this can lose records
+    /// Elect the most complete out-of-sync replica if necessary; this can lose records
     Unclean,
 }
 
@@ -53,11 +54,12 @@ impl KafkaLeaderElection {
             ("--path-to-json-file", self.path_to_json_file.is_some()),
         ])?;
         let wanted = self.wanted()?;
-        let (kind, name) = match self.election_type {
-            Election::Preferred => (ElectionType::Preferred, "PREFERRED"),
-            Election::Unclean => (ElectionType::Unclean, "UNCLEAN"),
+        let options = self.server.options()?;
+        let mut admin = AdminSession::open(&options)?;
+        let (results, name) = match self.election_type {
+            Election::Preferred => (admin.elect_leaders(ElectionType::Preferred, wanted)?, "PREFERRED"),
+            Election::Unclean => (elect_uncleanly(&mut admin, &options, wanted)?, "UNCLEAN"),
         };
-        let results = AdminSession::open(&self.server.options()?)?.elect_leaders(kind, wanted)?;
         let joined = |code: ErrorCode| {
             let with = results.iter().filter(|(_, result)| {
                 result.as_ref().map_or_else(|error| error.code, |()| ErrorCode::NONE) == code
