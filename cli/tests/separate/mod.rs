@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::process::{klamm, stderr};
 
 /// The highest node id.
-const NODES_MAX: usize = 4;
+const NODES_MAX: usize = 6;
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
 /// Waits for a condition.
