@@ -1,10 +1,11 @@
 //! Results on stdout: aligned columns for people, JSON for scripts.
 
 use std::fmt::Display;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 
 use comfy_table::{Attribute, Cell, Table};
 use indicatif::{ProgressBar, ProgressStyle};
+use klamm_net_client::terminal::{visible, visible_with_styles};
 use serde_json::Value;
 
 use crate::context::Context;
@@ -28,7 +29,8 @@ pub fn table_lines(is_bold: bool, headers: &[&str], rows: Vec<Vec<String>>) -> V
         table.enforce_styling();
     }
     for row in rows {
-        table.add_row(row);
+        // A name from the cluster must not start a row of its own.
+        table.add_row(row.iter().map(|cell| visible(cell).replace('\n', "\\n")));
     }
     for column in table.column_iter_mut() {
         column.set_padding((0, 2));
@@ -41,8 +43,10 @@ pub fn print_json(value: &Value) {
     print_line(&serde_json::to_string_pretty(value).expect("a value is always printable"));
 }
 
-/// Prints a line. Whoever reads may stop early (`| head`), which ends the process quietly.
+/// Prints a line. Whoever reads may stop early (`| head`), which ends the process quietly. On a terminal, control characters
+/// are escaped.
 pub fn print_line(line: &str) {
+    let line = if io::stdout().is_terminal() { visible_with_styles(line) } else { line.into() };
     print_text(&format!("{line}\n"));
 }
 
@@ -99,6 +103,13 @@ pub fn human_bytes(bytes: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Goal: a cell can neither control the terminal nor add a row.
+    #[test]
+    fn a_cell_stays_text() {
+        let lines = table_lines(false, &["GROUP"], vec![vec!["a\u{1b}[2J\nb".into()]]);
+        assert_eq!(lines, ["GROUP", r"a\u001b[2J\nb"]);
+    }
 
     /// Goal: sizes are short and never wrong by a unit.
     #[test]

@@ -39,6 +39,8 @@ pub mod said;
 pub mod sasl;
 mod share;
 mod shared;
+#[doc(hidden)]
+pub mod terminal;
 pub mod tickets;
 pub mod tls;
 pub mod tokens;

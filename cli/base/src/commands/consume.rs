@@ -109,7 +109,7 @@ impl Consume {
         }
         let reach = Some(self.cluster.clone());
         let until = Until { count: self.count, ends, silence: None, tells, reach };
-        let mut stdout = io::stdout().lock();
+        let mut stdout = klamm_net_client::terminal::RecordOutput::lock();
         let is_json = context.is_json();
         let take = |record: &ConsumerRecord| {
             if let Some(registry) = &registry {

@@ -111,7 +111,11 @@ pub fn say(sentence: &str) {
 }
 
 fn say_at(level: &str, sentence: &str) {
-    let line = if is_json() { ecs::sentence(level, sentence) } else { format!("{sentence}\n") };
+    let line = if is_json() {
+        ecs::sentence(level, sentence)
+    } else {
+        format!("{}\n", klamm_net_client::terminal::visible_with_styles(sentence))
+    };
     let _ = io::stderr().write_all(line.as_bytes());
 }
 

@@ -13,6 +13,7 @@ use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::{GroupLag, Place, lag, select_partitions};
+use crate::logging::say;
 use crate::render::print_line;
 
 /// Lists, describes, resets and deletes consumer groups, with the flags of Kafka's tool.
@@ -103,10 +104,10 @@ impl KafkaConsumerGroups {
         };
         match &*all.description.state {
             _ if all.description.members.is_empty() => {
-                eprintln!("\nConsumer group '{group}' has no active members.");
+                say(&format!("\nConsumer group '{group}' has no active members."));
             }
             "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling" => {
-                eprintln!("\nWarning: Consumer group '{group}' is rebalancing.");
+                say(&format!("\nWarning: Consumer group '{group}' is rebalancing."));
             }
             _ => {}
         }

@@ -10,6 +10,7 @@ use crate::connection::AdminSession;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::{PartitionLag, Place, is_share, share_lag};
+use crate::logging::say;
 use crate::render::print_line;
 
 /// Lists, describes, resets and deletes share groups, with the flags of Kafka's tool.
@@ -62,7 +63,7 @@ impl KafkaShareGroups {
     fn describe_group(&self, admin: &mut AdminSession, group: &Str) -> Outcome {
         let all = share_lag(admin, group)?;
         if all.description.members.is_empty() {
-            eprintln!("\nShare group '{group}' has no active members.");
+            say(&format!("\nShare group '{group}' has no active members."));
         }
         if self.options.members {
             print_members(group, &all.description);

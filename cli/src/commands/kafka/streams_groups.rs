@@ -13,6 +13,7 @@ use crate::connection::{AdminSession, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::groups::{PartitionLag, Place, lag};
+use crate::logging::say;
 use crate::render::print_line;
 
 /// Lists, describes, resets and deletes groups of Kafka Streams, with the flags of Kafka's tool.
@@ -81,7 +82,7 @@ impl KafkaStreamsGroups {
     fn describe_group(&self, context: &Context, admin: &mut AdminSession, group: &Str) -> Outcome {
         let all = lag(admin, group)?;
         if all.description.members.is_empty() {
-            eprintln!("\nStreams group '{group}' has no active members.");
+            say(&format!("\nStreams group '{group}' has no active members."));
         }
         let verbose = context.verbose > 0;
         if self.options.members {

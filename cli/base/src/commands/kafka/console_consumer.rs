@@ -110,7 +110,7 @@ impl KafkaConsoleConsumer {
         let source = self.source(&mut admin)?;
         let silence = self.timeout_ms.map(Duration::from_millis);
         let until = Until { count: self.max_messages, silence, ..Until::default() };
-        let mut stdout = io::stdout().lock();
+        let mut stdout = klamm_net_client::terminal::RecordOutput::lock();
         let take = |record: &ConsumerRecord| {
             let decoded = decoder.as_ref().map(|decode| decode(record)).transpose();
             let decoded = decoded.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;

@@ -143,7 +143,7 @@ impl KafkaConsoleShareConsumer {
             }
             for (index, shared) in records.iter().enumerate() {
                 let written = {
-                    let mut stdout = io::stdout().lock();
+                    let mut stdout = klamm_net_client::terminal::RecordOutput::lock();
                     let written = formatter.write(&mut stdout, &shared.record, Some(shared.delivery_count));
                     written.and_then(|()| stdout.flush())
                 };
