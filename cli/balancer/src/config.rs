@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use klamm_balancer::{Authorization, Capacities, Config};
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::logging::say;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::logging::say;
 use klamm_cli_hosting::serve::{Configuration, invalid, settings_failure};
 use klamm_common::security::sasl::Mechanism;
 use klamm_host::{Cluster, Settings};

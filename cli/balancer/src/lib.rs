@@ -7,9 +7,9 @@ mod config;
 
 use clap::Subcommand;
 use klamm_balancer::{Balancer, Config};
-use klamm_cli_base::commands::serve::services::{Place, Starting};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
+use klamm_cli_common::services::{Place, Starting};
 use klamm_cli_hosting::serve::{self, Product, ServeOptions};
 use klamm_host::{Builder, Host, Settings};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Limited};
-use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_common::exit::{Exit, Failure};
 use klamm_net_client::TokioPlatform;
 use klamm_net_client::config::ClientProperties;
 use klamm_net_client::http::{self, Client, Settings};

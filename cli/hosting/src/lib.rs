@@ -5,7 +5,7 @@
 pub mod http;
 pub mod serve;
 
-use klamm_cli_base::commands::serve::services::{Place, Started, Starting};
+use klamm_cli_common::services::{Place, Started, Starting};
 use klamm_host::{Builder, Cluster, Listener, Settings};
 use klamm_service::Service;
 

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::text;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::text;
 use yaml_rust2::{Yaml, YamlLoader};
 
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";

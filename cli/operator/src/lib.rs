@@ -9,10 +9,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::render::print_line;
-use klamm_cli_base::stopping::StopRequest;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::render::print_line;
+use klamm_cli_common::stopping::StopRequest;
 use klamm_cli_hosting::serve::settings_failure;
 use klamm_host::{Builder, Host, Settings};
 use klamm_operator::{Config, Operator};

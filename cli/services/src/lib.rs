@@ -1,6 +1,7 @@
 //! The services that are compiled into the `klamm` binary.
 //!
-//! `klamm-cli-base` starts and stops them without knowing them, so a change to a service rebuilds only this crate and the binary.
+//! `klamm-cli-base` starts and stops them without knowing them, and this crate does not depend on the broker. So a change to
+//! either rebuilds only the binary besides.
 
 #[cfg(feature = "connect")]
 pub mod connect;
@@ -13,9 +14,9 @@ pub mod rest;
 #[cfg(feature = "schema")]
 pub mod schema;
 
-use klamm_cli_base::commands::serve::services::Entry;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
+use klamm_cli_common::services::Entry;
 pub use klamm_cli_hosting::{http, serve, settings, start};
 
 /// One row for each service, behind its Cargo feature. They start in this order, and stop in the reverse order.
@@ -32,11 +33,11 @@ pub const SERVICES: &[Entry] = &[
     Entry::new("balancer", 9090, klamm_cli_balancer::start),
 ];
 
-/// Declares the services and the registry client of this binary to `klamm-cli-base`.
+/// Declares the services and the registry client of this binary.
 pub fn register() {
-    klamm_cli_base::commands::serve::services::register(SERVICES);
+    klamm_cli_common::services::register(SERVICES);
     #[cfg(feature = "schema")]
-    klamm_cli_base::schemas::register(schema::connect);
+    klamm_cli_common::schemas::register(schema::connect);
 }
 
 macro_rules! commands {

@@ -7,8 +7,8 @@ mod shell;
 mod test;
 
 use clap::{Args, Subcommand};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
 use klamm_cli_hosting::serve::ServeOptions;
 
 pub use serve::start;

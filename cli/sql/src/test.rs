@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use klamm_cli_base::context::Output;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::render::{counted, print_line};
+use klamm_cli_common::context::Output;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::render::{counted, print_line};
 use klamm_sql_runner::{Report, Test};
 
 /// The end of the command's help.

@@ -4,9 +4,9 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use klamm_balancer::{Config, Engine, JobError, Report, Work};
-use klamm_cli_base::connection::{AdminSession, ClusterOptions};
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::stopping::StopRequest;
+use klamm_cli_common::connection::{AdminSession, ClusterOptions};
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::stopping::StopRequest;
 use klamm_cli_hosting::serve::settings_failure;
 use klamm_host::{Cluster, Host, Settings};
 use klamm_service::Cx;

@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use klamm_balancer::{Execution, MoveState, Progress};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::{counted, human_bytes, progress_bar};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::{counted, human_bytes, progress_bar};
 use klamm_wire::Str;
 
 use super::embedded::Embedded;

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, value_parser};
 use klamm_balancer::{Config, Goal, JobError, Order, PlanError, Regex, Report, Scope, Totals, Work};
-use klamm_cli_base::connection::ClusterOptions;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::{counted, print_json, print_line};
+use klamm_cli_common::connection::ClusterOptions;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::{counted, print_json, print_line};
 use klamm_wire::Str;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! A plan for people, and for scripts.
 
 use klamm_balancer::{BrokerLoad, Change, Move, Report, Totals};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::render::{counted, human_bytes, joined, print_line, print_table};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::render::{counted, human_bytes, joined, print_line, print_table};
 use serde_json::{Value, json};
 
 /// The moves that are listed without `--all-moves`.

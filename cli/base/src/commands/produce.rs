@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use klamm_client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
+use klamm_client::producer::{ProducerConfig, ProducerOutcome, ProducerRecord};
 use klamm_wire::ErrorCode;
 use klamm_wire::batch::Codec;
 use serde_json::{Value, json};
@@ -15,6 +15,7 @@ use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
+pub(super) use crate::producing::AcksChoice;
 use crate::producing::{ParseLine, Records, produce_lines, split_key};
 use crate::properties::parse_setting;
 use crate::render::counted;
@@ -91,30 +92,6 @@ impl Compression {
             Self::Snappy => Codec::Snappy,
             Self::Lz4 => Codec::Lz4,
             Self::Zstd => Codec::Zstd,
-        }
-    }
-}
-
-/// Acknowledgements by name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum AcksChoice {
-    /// No acknowledgement
-    #[value(name = "0")]
-    None,
-    /// The leader only
-    #[value(name = "1")]
-    Leader,
-    /// All in-sync replicas
-    #[value(name = "all", alias = "-1")]
-    All,
-}
-
-impl AcksChoice {
-    pub(super) fn acks(self) -> Acks {
-        match self {
-            Self::None => Acks::None,
-            Self::Leader => Acks::Leader,
-            Self::All => Acks::All,
         }
     }
 }

@@ -10,7 +10,6 @@ mod nodes;
 mod panel;
 pub mod properties;
 pub mod services;
-pub mod signals;
 mod sources;
 mod supervisor;
 
@@ -22,6 +21,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
+pub use klamm_cli_common::signals;
 use klamm_core::config::{
     Config, DriverSettings, Endpoint, FlushPolicy, Listener, LogFormat, Settings, TlsSettings,
 };

@@ -13,6 +13,8 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
+pub use klamm_cli_common::logging::say;
+use klamm_cli_common::logging::{register_level_setter, register_writer};
 use klamm_core::config::{LogFormat, LogSettings};
 use klamm_core::loggers::{CLUSTER_LOGGER, Level, ROOT_LOGGER, initial_cluster_level};
 use klamm_net::loggers;
@@ -48,6 +50,7 @@ fn sink() -> MutexGuard<'static, Sink> {
 
 /// Begins to write what the libraries report, as much as `-v` asks for.
 pub fn start(context: &Context) {
+    register_level_setter(set_level);
     loggers::set(ROOT_LOGGER, Some(level(context)));
     loggers::set(CLUSTER_LOGGER, initial_cluster_level(level(context)));
     let lines = tracing_subscriber::fmt::layer()
@@ -59,6 +62,13 @@ pub fn start(context: &Context) {
         .log_internal_errors(false);
     let subscriber = tracing_subscriber::registry().with(lines).with(Levels);
     tracing::subscriber::set_global_default(subscriber).expect("nobody else writes the log");
+}
+
+/// Log4j has two more levels: `ALL` and `OFF`.
+fn set_level(name: &str) {
+    let beyond = if name == "ALL" { Level::Trace } else { Level::Fatal };
+    let level = Level::ALL.into_iter().find(|level| level.name().eq_ignore_ascii_case(name));
+    loggers::set(ROOT_LOGGER, Some(level.unwrap_or(beyond)));
 }
 
 /// What `-v` asks for.
@@ -73,6 +83,7 @@ pub(crate) fn level(context: &Context) -> Level {
 
 /// From now on lines look like this.
 pub(crate) fn speak(format: LogFormat) {
+    register_writer(|sentence| say_at("INFO", sentence));
     sink().is_json = format == LogFormat::Json;
     if format == LogFormat::Json {
         // What Rust prints itself is no object.
@@ -103,11 +114,6 @@ pub(crate) fn configure(settings: &LogSettings, format: Option<LogFormat>) -> Re
 /// Whether programs read what is told, so that a line must be an object.
 pub(crate) fn is_json() -> bool {
     sink().is_json
-}
-
-/// Tells people something beside the results. If nobody can hear it, the work goes on all the same.
-pub fn say(sentence: &str) {
-    say_at("INFO", sentence);
 }
 
 fn say_at(level: &str, sentence: &str) {

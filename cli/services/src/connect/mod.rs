@@ -7,8 +7,8 @@ mod serve;
 pub(crate) mod setup;
 
 use clap::Subcommand;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
 
 use crate::serve::ServeOptions;
 pub(crate) use serve::start;

@@ -2,8 +2,8 @@
 
 use std::num::NonZero;
 
-use klamm_cli_base::client_properties::ClientProperties;
-use klamm_cli_base::exit::Failure;
+use klamm_cli_common::client_properties::ClientProperties;
+use klamm_cli_common::exit::Failure;
 use klamm_connect::WorkerConfig;
 use klamm_connect_api::Config;
 use klamm_connect_builtin::PLUGIN_PREFIX;

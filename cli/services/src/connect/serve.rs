@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use klamm_cli_base::commands::serve::services::{Place, Starting};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::services::{Place, Starting};
 use klamm_connect::{DeclaredConnector, TargetState, WorkerConfig};
 
 use super::client::{self, file::ConnectorFile};

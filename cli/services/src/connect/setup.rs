@@ -4,11 +4,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::logging::say;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::logging::say;
 use klamm_connect::{Resolve, SetLogLevel, Worker, WorkerConfig};
 use klamm_connect_api::{Call, Catalog, Config, ConfigError, Reply};
-use klamm_core::loggers::{Level, ROOT_LOGGER};
 use klamm_host::{Builder, Host, Settings};
 use klamm_service::CallError;
 
@@ -99,9 +98,7 @@ async fn execute(providers: Arc<Providers>, call: Call) -> Result<Reply, CallErr
         return resolved.map(Reply::new).map_err(|why| CallError::Refused(why.into()));
     }
     if let Some(SetLogLevel(name)) = call.get() {
-        let beyond = if &**name == "ALL" { Level::Trace } else { Level::Fatal };
-        let level = Level::ALL.into_iter().find(|level| level.name().eq_ignore_ascii_case(name));
-        klamm_net::loggers::set(ROOT_LOGGER, Some(level.unwrap_or(beyond)));
+        klamm_cli_common::logging::set_level(name);
         return Ok(Reply::new(()));
     }
     klamm_connectors::execute(call).await

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::properties::Properties;
-use klamm_cli_base::secrets::{HIDDEN, shown_key};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::properties::Properties;
+use klamm_cli_common::secrets::{HIDDEN, shown_key};
 use klamm_common::config::security_keys::is_security_key;
 use klamm_connect::{DeclaredConnector, Resolved, WorkerConfig};
 use klamm_connect_api::Config;

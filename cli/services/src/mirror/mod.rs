@@ -3,8 +3,8 @@
 mod dedicated;
 
 use clap::Subcommand;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
 
 pub use dedicated::MirrorOptions;
 

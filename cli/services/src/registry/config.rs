@@ -1,6 +1,6 @@
 //! Reads `schema-registry.properties`.
 
-use klamm_cli_base::exit::Failure;
+use klamm_cli_common::exit::Failure;
 use klamm_host::{Cluster, Settings};
 use klamm_registry::{Permissions, RegistryConfig};
 

@@ -4,8 +4,8 @@ use std::fmt::Display;
 use std::num::NonZero;
 use std::str::FromStr;
 
-use klamm_cli_base::exit::Failure;
-use klamm_cli_base::logging::say;
+use klamm_cli_common::exit::Failure;
+use klamm_cli_common::logging::say;
 use klamm_common::security::sasl::Mechanism;
 use klamm_host::{Cluster, Settings};
 use klamm_net_client::config::ClientProperties;

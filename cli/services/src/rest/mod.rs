@@ -1,9 +1,9 @@
 //! The REST proxy's commands.
 
 use clap::Subcommand;
-use klamm_cli_base::commands::serve::services::{Place, Starting};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
+use klamm_cli_common::services::{Place, Starting};
 use klamm_host::{Builder, Host, Settings};
 use klamm_rest::{Config, Proxy};
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::schemas::URL_KEY;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::schemas::URL_KEY;
 use klamm_net_client::config::secrets::shown_key;
 use klamm_schema_client::{Error, Settings, path_segment};
 use klamm_service::http::Method;

@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
-use klamm_cli_base::exit::Failure;
-use klamm_cli_base::schemas::{self, Decoded, Encoder, Part, SchemaChoice};
+use klamm_cli_common::exit::Failure;
+use klamm_cli_common::schemas::{self, Decoded, Encoder, Part, SchemaChoice};
 use klamm_client::consumer::ConsumerRecord;
 use klamm_schema::framing::{KEY_HEADER, SchemaId, VALUE_HEADER};
 use klamm_schema_client::{Choice, Error, Registry, Writer};

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::render::{counted, print_json, print_line, print_table};
-use klamm_cli_base::schemas::RegistryOptions;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::render::{counted, print_json, print_line, print_table};
+use klamm_cli_common::schemas::RegistryOptions;
 use klamm_net_client::untrusted::is_hidden;
 use klamm_schema::{Format, Policy};
 use klamm_schema_client::{SchemaReference, SchemaText, path_segment};

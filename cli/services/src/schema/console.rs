@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use klamm_cli_base::commands::kafka::{KafkaConsoleConsumer, KafkaConsoleProducer};
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::schemas::{Encoder, Part, Registry as _, RegistryOptions};
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::kafka_tools::{KafkaConsoleConsumer, KafkaConsoleProducer};
+use klamm_cli_common::schemas::{Encoder, Part, Registry as _, RegistryOptions};
 use klamm_client::consumer::ConsumerRecord;
 use klamm_schema::Format;
 use klamm_schema_client::{Choice, SchemaText, Settings, SubjectNameStrategy};

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::text;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::text;
 use klamm_schema::{Definition, Format, Reference, limits};
 use klamm_schema_client::SchemaText;
 use serde_json::Value;

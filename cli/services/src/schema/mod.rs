@@ -8,9 +8,9 @@ mod files;
 mod transfer;
 
 use clap::Subcommand;
-use klamm_cli_base::commands::kafka::{KafkaConsoleConsumer, KafkaConsoleProducer};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
+use klamm_cli_common::kafka_tools::{KafkaConsoleConsumer, KafkaConsoleProducer};
 use klamm_schema::Format;
 
 pub(crate) use client::connect;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::{counted, print_json, print_line};
-use klamm_cli_base::stopping::StopRequest;
-use klamm_cli_base::text;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::{counted, print_json, print_line};
+use klamm_cli_common::stopping::StopRequest;
+use klamm_cli_common::text;
 use klamm_schema_client::{Error, SchemaReference, path_segment};
 use klamm_service::http::Method;
 use serde::{Deserialize, Serialize};

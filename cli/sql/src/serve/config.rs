@@ -5,9 +5,9 @@ use std::num::NonZero;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use klamm_cli_base::exit::Failure;
-use klamm_cli_base::logging::say;
-use klamm_cli_base::properties::Properties;
+use klamm_cli_common::exit::Failure;
+use klamm_cli_common::logging::say;
+use klamm_cli_common::properties::Properties;
 use klamm_cli_hosting::serve::{Configuration, invalid};
 use klamm_host::{Cluster, Settings};
 use klamm_schema_client::Settings as RegistrySettings;

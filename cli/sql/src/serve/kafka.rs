@@ -1,7 +1,7 @@
 //! The settings of the server's Kafka clients, and whose permissions its requests have.
 
-use klamm_cli_base::exit::Failure;
-use klamm_cli_base::logging::say;
+use klamm_cli_common::exit::Failure;
+use klamm_cli_common::logging::say;
 use klamm_cli_hosting::serve::{Configuration, invalid, settings_failure};
 use klamm_common::security::sasl::Mechanism;
 use klamm_host::Cluster;

@@ -4,9 +4,9 @@ mod config;
 mod kafka;
 mod state;
 
-use klamm_cli_base::commands::serve::services::{Place, Starting};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::services::{Place, Starting};
 use klamm_cli_hosting::serve::{self, Product, ServeOptions};
 use klamm_host::{Builder, Host, Settings};
 use klamm_sql_server::{Config, Connect, Server};

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Limited};
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::properties::Properties;
-use klamm_cli_base::schemas::URL_KEY;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::properties::Properties;
+use klamm_cli_common::schemas::URL_KEY;
 use klamm_cli_hosting::serve::settings_failure;
 use klamm_net_client::TokioPlatform;
 use klamm_net_client::config::ClientProperties;

@@ -1,7 +1,7 @@
 //! Prints the entities with which `/ksql` answers.
 
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::print_line;
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::print_line;
 use serde_json::Value;
 
 use super::output::{Cell, Format, Printer, printable_json, printable_lines};

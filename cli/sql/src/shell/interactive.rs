@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
 use klamm_sql_syntax::split_partial;
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;

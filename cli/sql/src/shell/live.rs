@@ -2,7 +2,7 @@
 
 use crossterm::cursor::MoveToPreviousLine;
 use crossterm::terminal::{self, Clear, ClearType};
-use klamm_cli_base::render::print_text;
+use klamm_cli_common::render::print_text;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use super::output::{Cell, Printer, Row, aligned};

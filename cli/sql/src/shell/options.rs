@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Arg, ArgMatches, Args, FromArgMatches};
-use klamm_cli_base::context::{GENERAL, Output};
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::context::{GENERAL, Output};
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
 
 use super::output::Format;
 

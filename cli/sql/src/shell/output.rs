@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _};
 
-use klamm_cli_base::context::Context;
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::{print_line, print_text};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::{print_line, print_text};
 use klamm_net_client::untrusted::{escaped, is_hidden};
 use unicode_width::UnicodeWidthStr as _;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http_body_util::BodyExt as _;
-use klamm_cli_base::render::print_line;
+use klamm_cli_common::render::print_line;
 use klamm_net_client::http::Body;
 use serde::Deserialize;
 use serde_json::value::RawValue;

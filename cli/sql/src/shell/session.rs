@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::text;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::text;
 use klamm_sql_syntax::{
     Emit, Query, Show, SqlType, Statement, StatementText, TypeLookup, Variables, split, split_partial,
 };

@@ -2,78 +2,16 @@
 
 use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::Pin;
-use std::sync::OnceLock;
 use std::task::Poll;
 
+use klamm_cli_common::services::registered;
+pub use klamm_cli_common::services::{Entry, Error, Place, Started, Starting, register};
 use klamm_core::config::{Config, SecurityProtocol};
 use klamm_wire::Str;
-use tokio::sync::oneshot;
 
 use super::signals::Signals;
 use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
-
-/// Why a service does not start, or has failed.
-pub type Error = Box<dyn std::error::Error + Send + Sync>;
-/// Completes when a service is ready.
-pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>;
-
-static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
-
-/// Declares the services of this binary, before any command runs. Later calls have no effect.
-pub fn register(entries: &'static [Entry]) {
-    COMPILED_IN.get_or_init(|| entries);
-}
-
-/// A service that `--with` can name.
-#[derive(Debug)]
-pub struct Entry {
-    name: &'static str,
-    default_port: u16,
-    start: fn(Place) -> Starting,
-}
-
-impl Entry {
-    /// A service that listens on this port of the loopback interface, unless `--with` gives an address.
-    pub const fn new(name: &'static str, default_port: u16, start: fn(Place) -> Starting) -> Self {
-        Self { name, default_port, start }
-    }
-}
-
-/// Where a service runs.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Place {
-    /// The name of the service.
-    pub name: &'static str,
-    /// The host to listen on.
-    pub host: String,
-    /// The port to listen on.
-    pub port: u16,
-    /// The brokers of this process, which use PLAINTEXT.
-    pub brokers: Vec<(Str, u16)>,
-    /// The names and URLs of the services that come before it. The registry is ready; the others may still be starting.
-    pub services: Vec<(&'static str, String)>,
-}
-
-/// A service that is ready.
-pub struct Started {
-    url: String,
-    stop: oneshot::Sender<()>,
-    ended: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>,
-}
-
-impl Started {
-    /// The future of `run` completes when the service has ended. It shuts the service down when its argument completes.
-    pub fn new<F>(url: String, run: impl FnOnce(oneshot::Receiver<()>) -> F) -> Self
-    where
-        F: Future<Output = Result<(), Error>> + Send + 'static,
-    {
-        let (stop, stopped) = oneshot::channel();
-        Self { url, stop, ended: Box::pin(run(stopped)) }
-    }
-}
 
 /// The services of one `klamm serve`.
 pub(super) struct Services {
@@ -87,7 +25,7 @@ pub(super) struct Services {
 impl Services {
     /// Reads the values of `--with`.
     pub(super) fn choose(with: &[String], node: &Config) -> Result<Self, Failure> {
-        let table = COMPILED_IN.get().copied().unwrap_or_default();
+        let table = registered().unwrap_or_default();
         let refuse = |why: String, next: &str| Failure::new(Exit::Usage, "cannot use --with", why).next(next);
         let mut addresses: Vec<Option<(String, u16)>> = vec![None; table.len()];
         let mut wants_all = false;
@@ -142,8 +80,9 @@ impl Services {
         for batch in batches {
             let (mut services, mut starting) = (self.urls(), Vec::new());
             for (entry, host, port) in batch {
-                let (name, port, brokers) = (entry.name, *port, brokers.clone());
-                let place = Place { name, host: host.clone(), port, brokers, services: services.clone() };
+                let (name, port) = (entry.name, *port);
+                let mut place = Place::new(name, host.clone(), port);
+                (place.brokers, place.services) = (brokers.clone(), services.clone());
                 starting.push((name, tokio::spawn((entry.start)(place))));
                 services.extend(predicted_url(host, port).map(|url| (name, url)));
             }
@@ -235,7 +174,7 @@ fn unknown(name: &str, table: &[Entry]) -> String {
 }
 
 fn next_step(table: &[Entry]) -> &'static str {
-    match (COMPILED_IN.get(), table) {
+    match (registered(), table) {
         (None, _) => "build it with the Cargo feature `services`",
         (_, []) => "remove the option",
         _ => "name one of these, or all",

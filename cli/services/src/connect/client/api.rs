@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use clap::Args;
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::properties::Properties;
-use klamm_cli_base::schemas::URL_KEY;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::properties::Properties;
+use klamm_cli_common::schemas::URL_KEY;
 use klamm_net_client::config::secrets::shown_key;
 use klamm_schema_client::{Settings, path_segment};
 use klamm_service::http::header::WARNING;

@@ -1,9 +1,9 @@
 //! The commands that create, change and delete connectors.
 
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::render::{counted, print_json, print_line};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::render::{counted, print_json, print_line};
 use klamm_schema_client::path_segment;
 use klamm_service::http::Method;
 use serde_json::{Value, json};

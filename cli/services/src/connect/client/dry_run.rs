@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
-use klamm_cli_base::connection::ClusterOptions;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::logging::say;
-use klamm_cli_base::properties::Properties;
-use klamm_cli_base::render::{counted, print_line};
+use klamm_cli_common::connection::ClusterOptions;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::logging::say;
+use klamm_cli_common::properties::Properties;
+use klamm_cli_common::render::{counted, print_line};
 use klamm_connect_api::Config;
 use klamm_connect_transforms::{self as transforms, Plugin};
 use serde_json::{Value, json};

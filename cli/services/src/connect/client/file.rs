@@ -3,8 +3,8 @@
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use klamm_cli_base::exit::{Exit, Failure};
-use klamm_cli_base::text;
+use klamm_cli_common::exit::{Exit, Failure};
+use klamm_cli_common::text;
 use klamm_connect_api::Config;
 use serde_json::{Map, Value};
 

@@ -12,8 +12,8 @@ mod status;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::Outcome;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::Outcome;
 
 use api::ApiOptions;
 

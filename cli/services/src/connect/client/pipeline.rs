@@ -2,7 +2,7 @@
 
 use std::task::Poll;
 
-use klamm_cli_base::record_json::bytes_as_json;
+use klamm_cli_common::record_json::bytes_as_json;
 use klamm_connect_api::{Call, Config, Cx, Data, Error, Input, Record};
 use klamm_connect_transforms::{Chain, Converters, Encoded, Failure, java};
 use klamm_service::{Body, Effect, Environment, HttpEffect, Instance, MemoryStore, Now, Rng};

@@ -1,8 +1,8 @@
 //! `klamm connect list` and `klamm connect status`.
 
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::render::{print_json, print_line, print_table};
+use klamm_cli_common::context::Context;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::render::{print_json, print_line, print_table};
 use klamm_service::http::Method;
 use serde_json::{Value, json};
 

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
-use crate::commands::serve::signals::Signals;
 use crate::exit::{Exit, Failure};
 use crate::logging::say;
+use crate::signals::Signals;
 
 /// Signals this close together are one request: `timeout` and a closing terminal each send two.
 const SAME_REQUEST: Duration = Duration::from_millis(300);

@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use klamm_client::consumer::{ConsumerConfig, ConsumerError, ConsumerOptions, ConsumerRecord, StartAt};
-use klamm_core::types::{Offset, TopicPartition};
+use klamm_common::types::{Offset, TopicPartition};
 use klamm_net_client::{Cause, Consumer, Error, ErrorKind, Event, PollOptions};
 use klamm_wire::Str;
 
@@ -100,11 +100,8 @@ pub fn consume(
 }
 
 /// A consumer that never fails for lack of brokers: commands have their own timeouts.
-pub(crate) fn start(
-    runtime: &Runtime,
-    config: ConsumerConfig,
-    max_records: usize,
-) -> Result<Consumer, Failure> {
+#[doc(hidden)]
+pub fn start(runtime: &Runtime, config: ConsumerConfig, max_records: usize) -> Result<Consumer, Failure> {
     let mut poll = PollOptions::default();
     (poll.max_records, poll.api_timeout_ms) = (max_records, u32::MAX);
     let options = if config.group.is_some() {
@@ -115,7 +112,8 @@ pub(crate) fn start(
     Ok(Consumer::new(&runtime.connector(), config, options, poll))
 }
 
-pub(crate) fn cannot_consume(error: Error) -> Failure {
+#[doc(hidden)]
+pub fn cannot_consume(error: Error) -> Failure {
     Failure::new(Exit::Failure, "cannot consume", error)
 }
 

@@ -7,15 +7,15 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::Args;
 use klamm_client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord};
-use klamm_core::config::parse_boolean;
+use klamm_common::config::parse_boolean;
 use klamm_wire::Str;
 use klamm_wire::batch::Codec;
 
 use super::{KafkaServer, parse_property};
-use crate::commands::produce::AcksChoice;
 use crate::connection::ClusterOptions;
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
+use crate::producing::AcksChoice;
 use crate::producing::{ParseLine, Records, produce_lines};
 use crate::properties::Properties;
 use crate::schemas::{Encoder, Part};

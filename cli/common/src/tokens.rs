@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use klamm_core::security::jaas::LoginModule;
-use klamm_net::bearer::Bearer;
+use klamm_common::security::jaas::LoginModule;
+use klamm_net_client::bearer::Bearer;
 use klamm_net_client::config::tokens;
 use klamm_wire::{Secret, Str};
 

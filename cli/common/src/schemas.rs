@@ -178,7 +178,8 @@ impl RegistryOptions {
     }
 
     /// Makes the configured registry that of this process's console, unless it has one.
-    pub(crate) fn give_to_console(&self) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn give_to_console(&self) -> Result<(), Failure> {
         if let Some(registry) = self.connect()? {
             OF_CONSOLE.get_or_init(|| registry);
         }
@@ -193,7 +194,8 @@ pub fn of_console() -> Option<&'static dyn Registry> {
 
 /// The schemas of produced records.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ProduceSchemas {
+#[doc(hidden)]
+pub struct ProduceSchemas {
     #[command(flatten)]
     registry: RegistryOptions,
     /// Register and use this schema (.avsc, .proto or .json) [default: the latest version of the subject]
@@ -215,7 +217,8 @@ pub(crate) struct ProduceSchemas {
 
 impl ProduceSchemas {
     /// The encoders for the records of a topic; none without a registry.
-    pub(crate) fn encoders(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
+    #[doc(hidden)]
+    pub fn encoders(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
         let value =
             SchemaChoice { file: self.schema.clone(), id: self.schema_id, message: self.message.clone() };
         let Some(registry) = self.registry.connect()? else {
@@ -254,10 +257,8 @@ impl ProduceSchemas {
 }
 
 /// The record with JSON in place of each part that names a schema, and what was found for those parts.
-pub(crate) fn decoded(
-    registry: &dyn Registry,
-    record: &ConsumerRecord,
-) -> (ConsumerRecord, Vec<(Part, Decoded)>) {
+#[doc(hidden)]
+pub fn decoded(registry: &dyn Registry, record: &ConsumerRecord) -> (ConsumerRecord, Vec<(Part, Decoded)>) {
     let parts = [Part::Key, Part::Value].into_iter();
     let found: Vec<_> = parts.filter_map(|part| Some((part, registry.decode(record, part)?))).collect();
     let mut converted = record.clone();

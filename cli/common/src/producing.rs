@@ -5,8 +5,9 @@ use std::io::{self, BufRead, Read as _};
 use std::pin::pin;
 
 use bytes::Bytes;
-use klamm_client::producer::{ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError};
-use klamm_core::types::TopicPartition;
+use clap::ValueEnum;
+use klamm_client::producer::{Acks, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError};
+use klamm_common::types::TopicPartition;
 use klamm_net_client::{Cause, Delivery, Error, ErrorKind, Producer, Record, RecordMetadata};
 use klamm_wire::{ErrorCode, Str};
 use tokio::sync::mpsc;
@@ -387,6 +388,31 @@ pub fn split_key(line: Vec<u8>, separator: &str) -> Result<(Bytes, Bytes), Strin
     match at {
         Some(at) => Ok((line.slice(..at), line.slice(at + wanted.len()..))),
         None => Err(format!("it does not contain the key separator `{separator}`")),
+    }
+}
+
+/// Acknowledgements by name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[doc(hidden)]
+pub enum AcksChoice {
+    /// No acknowledgement
+    #[value(name = "0")]
+    None,
+    /// The leader only
+    #[value(name = "1")]
+    Leader,
+    /// All in-sync replicas
+    #[value(name = "all", alias = "-1")]
+    All,
+}
+
+impl AcksChoice {
+    pub fn acks(self) -> Acks {
+        match self {
+            Self::None => Acks::None,
+            Self::Leader => Acks::Leader,
+            Self::All => Acks::All,
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use klamm_core::properties::Property;
+use klamm_common::properties::Property;
 use klamm_net_client::config::properties;
 pub use klamm_net_client::config::properties::parse_setting;
 
@@ -29,7 +29,8 @@ impl Properties {
         properties::Properties::resolved(name, entries).map(Self).map_err(failure)
     }
 
-    pub(crate) fn push(&mut self, key: String, value: String) {
+    #[doc(hidden)]
+    pub fn push(&mut self, key: String, value: String) {
         self.0.push(key, value);
     }
 }

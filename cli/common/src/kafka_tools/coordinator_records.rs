@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 /// Which records are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
     /// `OffsetsMessageFormatter`: what groups have committed.
     Offsets,
     /// `GroupMetadataMessageFormatter`: groups of the classic protocol.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_client::admin::{
     ByName, ByPartition, DescribedTopic, GroupDescription, GroupListing, GroupMember, ShareOffset,
 };
-use klamm_core::types::{Offset, TopicPartition};
+use klamm_common::types::{Offset, TopicPartition};
 use klamm_wire::Str;
 
 use crate::connection::{AdminSession, split};

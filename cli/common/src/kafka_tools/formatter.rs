@@ -10,7 +10,7 @@ use super::coordinator_records::Kind;
 use crate::exit::{Exit, Failure};
 
 /// What prints records, by the name of its class in Kafka.
-pub(super) enum Formatter {
+pub enum Formatter {
     /// `DefaultMessageFormatter`.
     Default(Box<Columns>),
     /// `LoggingMessageFormatter`: what the other prints, and a line about the record.
@@ -22,7 +22,7 @@ pub(super) enum Formatter {
 }
 
 /// The properties of the `DefaultMessageFormatter`.
-pub(super) struct Columns {
+pub struct Columns {
     timestamp: bool,
     partition: bool,
     offset: bool,
@@ -41,7 +41,8 @@ pub(super) struct Columns {
 }
 
 impl Formatter {
-    pub(super) fn new(class: Option<&str>, properties: &[(String, String)]) -> Result<Self, Failure> {
+    /// The formatter of a class, with its properties.
+    pub fn new(class: Option<&str>, properties: &[(String, String)]) -> Result<Self, Failure> {
         let name = class.map_or("DefaultMessageFormatter", |class| class.rsplit('.').next().unwrap_or(class));
         match name {
             "DefaultMessageFormatter" => Ok(Self::Default(Box::new(Columns::new(properties)?))),
@@ -61,7 +62,7 @@ impl Formatter {
     ///
     /// # Errors
     /// `InvalidData` if the record is not what its deserializers expect.
-    pub(super) fn write(
+    pub fn write(
         &self,
         out: &mut impl Write,
         record: &ConsumerRecord,
@@ -281,7 +282,7 @@ fn unreadable(why: &str) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use klamm_core::types::TopicPartition;
+    use klamm_common::types::TopicPartition;
 
     fn printed(properties: &[(&str, &str)], record: &ConsumerRecord) -> io::Result<String> {
         let owned = properties.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use klamm_client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, OffsetReset, StartAt};
-use klamm_core::types::TopicPartition;
+use klamm_common::types::TopicPartition;
 
 use super::formatter::Formatter;
 use super::{KafkaServer, TopicFilter, parse_property};

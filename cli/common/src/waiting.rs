@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use klamm_client::{ClientMachine, NodeRef};
-use klamm_net::client::{Client, Peer, Peers};
+use klamm_net_client::client::{Client, Peer, Peers};
 use klamm_wire::ApiKey;
 use tokio::runtime::Runtime;
 

@@ -13,12 +13,12 @@ use klamm_client::admin::{
     ShareOffset, TransactionDescription, TransactionFilter, TransactionListing, UserChange,
 };
 use klamm_client::consumer::CommittedOffset;
-use klamm_core::quota::Entity;
-use klamm_core::security::Principal;
-use klamm_core::security::acl::{Acl, Filter};
-use klamm_core::security::sasl::Scram;
-use klamm_core::types::{Offset, TopicPartition};
-use klamm_net::client::{Client, Peers};
+use klamm_common::quota::Entity;
+use klamm_common::security::Principal;
+use klamm_common::security::acl::{Acl, Filter};
+use klamm_common::security::sasl::Scram;
+use klamm_common::types::{Offset, TopicPartition};
+use klamm_net_client::client::{Client, Peers};
 use klamm_wire::{ErrorCode, F64, Secret, Str, Uuid};
 
 use super::{ClusterOptions, Runtime, entropy, runtime, spawn, unreachable_brokers};

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use klamm_client::ClusterConfig;
 use klamm_client::consumer::{ConsumerConfig, ConsumerOptions};
 use klamm_client::producer::ProducerConfig;
-use klamm_core::config::SecurityProtocol;
-use klamm_net::bearer::Bearer;
-use klamm_net::tickets::Tickets;
-use klamm_net::tls::ClientTls;
+use klamm_common::config::SecurityProtocol;
+use klamm_net_client::bearer::Bearer;
 use klamm_net_client::config;
-pub(crate) use klamm_net_client::config::isolation;
+#[doc(hidden)]
+pub use klamm_net_client::config::isolation;
+use klamm_net_client::tickets::Tickets;
+use klamm_net_client::tls::ClientTls;
 
 use crate::exit::Failure;
 use crate::logging::say;

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use klamm_core::security::jaas::LoginModule;
-use klamm_core::security::sasl::Mechanism;
-use klamm_net::java::Options;
+use klamm_common::security::jaas::LoginModule;
+use klamm_common::security::sasl::Mechanism;
 use klamm_net_client::config::jaas;
 pub use klamm_net_client::config::jaas::{ALLOWED_MODULES, DISALLOWED_MODULES, FILE_PROPERTY, check_class};
+use klamm_net_client::java::Options;
 
 use crate::exit::Failure;
 use crate::settings::{failure, forward};

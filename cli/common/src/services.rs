@@ -1,0 +1,90 @@
+//! What `klamm serve --with` and a service know of each other.
+
+use std::pin::Pin;
+use std::sync::OnceLock;
+
+use klamm_wire::Str;
+use tokio::sync::oneshot;
+
+/// Why a service does not start, or has failed.
+pub type Error = Box<dyn std::error::Error + Send + Sync>;
+/// Completes when a service is ready.
+pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>;
+
+static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
+
+/// Declares the services of this binary, before any command runs. Later calls have no effect.
+pub fn register(entries: &'static [Entry]) {
+    COMPILED_IN.get_or_init(|| entries);
+}
+
+/// The argument of [`register`], if it was called.
+#[doc(hidden)]
+pub fn registered() -> Option<&'static [Entry]> {
+    COMPILED_IN.get().copied()
+}
+
+/// A service that `--with` can name.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Entry {
+    #[doc(hidden)]
+    pub name: &'static str,
+    #[doc(hidden)]
+    pub default_port: u16,
+    #[doc(hidden)]
+    pub start: fn(Place) -> Starting,
+}
+
+impl Entry {
+    /// A service that listens on this port of the loopback interface, unless `--with` gives an address.
+    pub const fn new(name: &'static str, default_port: u16, start: fn(Place) -> Starting) -> Self {
+        Self { name, default_port, start }
+    }
+}
+
+/// Where a service runs.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Place {
+    /// The name of the service.
+    pub name: &'static str,
+    /// The host to listen on.
+    pub host: String,
+    /// The port to listen on.
+    pub port: u16,
+    /// The brokers of this process, which use PLAINTEXT.
+    pub brokers: Vec<(Str, u16)>,
+    /// The names and URLs of the services that come before it. The registry is ready; the others may still be starting.
+    pub services: Vec<(&'static str, String)>,
+}
+
+impl Place {
+    #[doc(hidden)]
+    pub fn new(name: &'static str, host: String, port: u16) -> Self {
+        Self { name, host, port, brokers: Vec::new(), services: Vec::new() }
+    }
+}
+
+/// A service that is ready.
+#[non_exhaustive]
+pub struct Started {
+    #[doc(hidden)]
+    pub url: String,
+    /// Dropping it starts the shutdown.
+    #[doc(hidden)]
+    pub stop: oneshot::Sender<()>,
+    #[doc(hidden)]
+    pub ended: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>,
+}
+
+impl Started {
+    /// The future of `run` completes when the service has ended. It shuts the service down when its argument completes.
+    pub fn new<F>(url: String, run: impl FnOnce(oneshot::Receiver<()>) -> F) -> Self
+    where
+        F: Future<Output = Result<(), Error>> + Send + 'static,
+    {
+        let (stop, stopped) = oneshot::channel();
+        Self { url, stop, ended: Box::pin(run(stopped)) }
+    }
+}
