@@ -37,6 +37,8 @@ pub mod platform;
 mod producer;
 pub mod said;
 pub mod sasl;
+#[doc(hidden)]
+pub mod service_health;
 mod share;
 mod shared;
 pub mod tickets;

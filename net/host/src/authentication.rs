@@ -67,7 +67,7 @@ impl Authenticator {
         subject: Option<&Str>,
     ) -> Result<Caller, Denied> {
         let mut caller = Caller::default();
-        if !self.verifies() && !self.settings.pass_through || self.is_skipped(path) {
+        if !self.requires_credentials() || self.is_skipped(path) {
             caller.principal = subject.cloned().map(Principal::user);
             caller.proof = subject.map(|_| Proof::Certificate);
             return Ok(caller);
@@ -94,6 +94,10 @@ impl Authenticator {
         }
         caller.proof = Some(proof);
         Ok(caller)
+    }
+
+    pub(crate) fn requires_credentials(&self) -> bool {
+        self.verifies() || self.settings.pass_through
     }
 
     fn verifies(&self) -> bool {

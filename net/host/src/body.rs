@@ -16,6 +16,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout};
 
+use crate::budget::Charge;
 use crate::settings::Limits;
 use crate::task::{Inbox, Mail};
 
@@ -130,27 +131,32 @@ impl Drop for Receiving {
     }
 }
 
-/// Passes a peer's body to a task, and ends it with `End` or `Closed`.
-pub(crate) async fn receive(id: ExchangeId, body: Receiving, limits: Option<Limits>, inbox: Inbox) {
-    let last = match receive_chunks(id, body, limits, &inbox).await {
-        Ok(()) => HttpInput::End,
-        Err(reason) => HttpInput::Closed(reason),
-    };
-    inbox.part(id, last);
+/// The bounds of a request body that the service may keep as a whole.
+pub(crate) struct Bounds {
+    pub(crate) limits: Limits,
+    pub(crate) charge: Arc<Charge>,
 }
 
+/// Passes a peer's body to a task, and ends it with `End` or `Closed`.
+pub(crate) async fn receive(id: ExchangeId, body: Receiving, bounds: Option<Bounds>, inbox: Inbox) {
+    let last = receive_chunks(id, body, bounds.as_ref(), &inbox).await;
+    inbox.send(last.unwrap_or_else(|reason| Mail::Part(id, HttpInput::Closed(reason), None)));
+}
+
+/// Returns the last mail of the body.
 async fn receive_chunks(
     id: ExchangeId,
     mut body: Receiving,
-    limits: Option<Limits>,
+    bounds: Option<&Bounds>,
     inbox: &Inbox,
-) -> Result<(), CloseReason> {
+) -> Result<Mail, CloseReason> {
+    let limits = bounds.map(|bounds| &bounds.limits);
     let window = Arc::new(Semaphore::new(CHUNKS_AHEAD));
     let (mut received, mut waited) = (0, Duration::ZERO);
     while !body.is_ended() {
         // The time for which the service pauses does not count against the peer.
         let place = window.clone().acquire_owned().await.expect("the semaphore is never closed");
-        let frame = match &limits {
+        let frame = match limits {
             None => body.frame().await,
             Some(limits) => {
                 let patience = limits.idle_timeout.min(limits.body_timeout.saturating_sub(waited));
@@ -168,9 +174,12 @@ async fn receive_chunks(
         if limits.is_some_and(|limits| received > limits.body_bytes) {
             return Err(CloseReason::TooLarge);
         }
+        if bounds.is_some_and(|bounds| !bounds.charge.try_add(chunk.len() as u64)) {
+            return Ok(Mail::OverBudget(id));
+        }
         inbox.send(Mail::Part(id, HttpInput::Data(chunk), Some(place)));
     }
-    Ok(())
+    Ok(Mail::Part(id, HttpInput::End, None))
 }
 
 /// Removes the headers that describe one connection or the framing of a body. Source: RFC 9110, section 7.6.1.

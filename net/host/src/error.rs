@@ -15,7 +15,7 @@ pub enum Error {
     Listen(String, String),
     /// The service has halted with this reason, or a task could not be started.
     Failed(String),
-    /// The service, or one of its calls, has panicked with this message.
+    /// The service has panicked with this message.
     Panicked(String),
     /// The service did not halt within the shutdown timeout.
     ShutdownTimedOut(Duration),
@@ -46,4 +46,8 @@ impl From<SettingsError> for Error {
 /// The error for a key whose value cannot be used.
 pub(crate) fn refuse(key: &str, why: impl fmt::Display) -> SettingsError {
     SettingsError::invalid(format!("cannot apply {key}"), why)
+}
+
+pub(crate) fn cannot_start(error: &std::io::Error) -> Error {
+    Error::Failed(format!("cannot start a thread: {error}"))
 }

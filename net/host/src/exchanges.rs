@@ -1,6 +1,7 @@
 //! The unfinished HTTP exchanges of one task. Everything about the order of their parts is decided here, on the task's thread.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use hyper::{Response, StatusCode};
 use klamm_net_client::http::Client;
@@ -9,9 +10,10 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::task::AbortHandle;
 
-use crate::body::{Chunk, Receiving, Sending, receive, remove_connection_headers};
+use crate::body::{Bounds, Chunk, Receiving, Sending, receive, remove_connection_headers};
+use crate::budget::Charge;
 use crate::outgoing;
-use crate::server::{rejection, too_large};
+use crate::server::{over_budget, rejection, too_large};
 use crate::settings::Limits;
 use crate::task::{Inbox, Mail};
 
@@ -22,7 +24,21 @@ pub(crate) struct Arrival {
     pub(crate) body: Receiving,
     /// `None` for an open-ended stream.
     pub(crate) limits: Option<Limits>,
-    pub(crate) responder: oneshot::Sender<Response<Sending>>,
+    pub(crate) charge: Arc<Charge>,
+    pub(crate) responder: oneshot::Sender<Answer>,
+}
+
+/// What a task does with an [`Arrival`].
+pub(crate) enum Answer {
+    Response(Response<Sending>),
+    /// The task has ended before the service saw the request.
+    Returned(Box<RequestHead>, Receiving),
+}
+
+impl Arrival {
+    pub(crate) fn give_back(self) {
+        let _ = self.responder.send(Answer::Returned(self.head, self.body));
+    }
 }
 
 /// Dropping it aborts whatever is incomplete.
@@ -30,7 +46,9 @@ pub(crate) struct Arrival {
 struct Exchange {
     is_incoming: bool,
     /// Until the response to an incoming request begins.
-    responder: Option<oneshot::Sender<Response<Sending>>>,
+    responder: Option<oneshot::Sender<Answer>>,
+    /// The memory of an incoming request.
+    charge: Option<Arc<Charge>>,
     /// While the service streams a body.
     chunks: Option<mpsc::UnboundedSender<Chunk>>,
     /// The background task that receives from the peer.
@@ -64,18 +82,42 @@ impl Exchanges {
         self.open.last_key_value().is_some_and(|(_, exchange)| exchange.is_incoming)
     }
 
-    /// Begins an incoming exchange, and returns its first input.
-    pub(crate) fn on_arrival(&mut self, arrival: Arrival) -> HttpInput {
-        let Arrival { id, head, body, limits, responder } = arrival;
+    /// Begins an incoming exchange, and returns its head. `None` if it is refused for lack of memory.
+    ///
+    /// That is decided here, where responses are charged too: requests that arrive together must not all get a large one.
+    pub(crate) fn on_arrival(&mut self, arrival: Arrival) -> Option<Box<RequestHead>> {
+        let Arrival { id, head, body, limits, charge, responder } = arrival;
+        if !charge.has_room_for(limits.map_or(0, |_| body.declared_bytes())) {
+            let _ = responder.send(Answer::Response(over_budget()));
+            return None;
+        }
+
         let exchange = self.open.entry(id).or_default();
-        (exchange.is_incoming, exchange.responder) = (true, Some(responder));
+        (exchange.is_incoming, exchange.responder, exchange.charge) =
+            (true, Some(responder), Some(charge.clone()));
         if body.is_ended() {
             exchange.held.push_back((HttpInput::End, None));
         } else {
+            let bounds = limits.map(|limits| Bounds { limits, charge });
             exchange.receiver =
-                Some(tokio::spawn(receive(id, body, limits, self.inbox.clone())).abort_handle());
+                Some(tokio::spawn(receive(id, body, bounds, self.inbox.clone())).abort_handle());
         }
-        HttpInput::Request(head)
+        Some(head)
+    }
+
+    /// Refuses a request whose body has begun, and returns its last input.
+    pub(crate) fn on_over_budget(&mut self, id: ExchangeId) -> Option<HttpInput> {
+        self.open.remove(&id)?.answer(over_budget());
+        Some(HttpInput::Closed(CloseReason::Lost("the memory budget of requests is exhausted".into())))
+    }
+
+    /// Answers the requests that a failed service has left, and aborts the other exchanges.
+    pub(crate) fn fail(self) {
+        for mut exchange in self.open.into_values() {
+            let why =
+                "the service has failed, and the request may have taken effect; see the log of the service";
+            exchange.answer(rejection(StatusCode::INTERNAL_SERVER_ERROR, why));
+        }
     }
 
     /// Returns a part that is to be delivered now. `Data` and `End` are queued for [`Exchanges::next_held`].
@@ -93,17 +135,13 @@ impl Exchanges {
             }
             HttpInput::Writable if exchange.chunks.is_none() => return None,
             HttpInput::Closed(reason) => {
-                if let Some(responder) = exchange.responder.take() {
-                    let _ = responder.send(match reason {
-                        CloseReason::TooLarge => too_large(),
-                        CloseReason::TimedOut => {
-                            rejection(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive in time")
-                        }
-                        _ => {
-                            rejection(StatusCode::BAD_REQUEST, "the request body is incomplete or malformed")
-                        }
-                    });
-                }
+                exchange.answer(match reason {
+                    CloseReason::TooLarge => too_large(),
+                    CloseReason::TimedOut => {
+                        rejection(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive in time")
+                    }
+                    _ => rejection(StatusCode::BAD_REQUEST, "the request body is incomplete or malformed"),
+                });
                 self.open.remove(&id);
             }
             _ => {}
@@ -139,15 +177,19 @@ impl Exchanges {
         // A channel to a peer that is gone is closed, and `Closed` is on its way.
         let is_finished = match effect {
             HttpEffect::Response(head, body) => {
-                let responder =
-                    exchange.responder.take().ok_or("it sent a response that no request awaits")?;
+                if exchange.responder.is_none() {
+                    return Err("it sent a response that no request awaits");
+                }
                 if head.status.is_informational() {
                     return Err("it sent a response with a status below 200");
+                }
+                if let (Some(charge), Body::Full(bytes)) = (&exchange.charge, &body) {
+                    charge.add(bytes.len() as u64);
                 }
                 let mut response = Response::new(exchange.begin(id, body, &self.inbox)?);
                 (*response.status_mut(), *response.headers_mut()) = (head.status, head.headers);
                 remove_connection_headers(response.headers_mut());
-                let _ = responder.send(response);
+                exchange.answer(response);
                 exchange.chunks.is_none()
             }
             HttpEffect::Data(bytes) => {
@@ -180,6 +222,13 @@ impl Exchanges {
 }
 
 impl Exchange {
+    /// Begins the response to an incoming request, unless it has begun.
+    fn answer(&mut self, response: Response<Sending>) {
+        if let Some(responder) = self.responder.take() {
+            let _ = responder.send(Answer::Response(response));
+        }
+    }
+
     fn begin(&mut self, id: ExchangeId, body: Body, inbox: &Inbox) -> Result<Sending, &'static str> {
         match body {
             Body::Full(bytes) => Ok(Sending::full(bytes)),

@@ -1,40 +1,49 @@
 //! Starting a host, and stopping it.
 
-use std::any::Any;
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, SocketAddr};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::AtomicU64;
 
-use klamm_net_client::{Platform as _, TokioPlatform};
-use klamm_service::{CallError, Cx, DEFAULT_CLUSTER, Instance, MemoryStore, Rng, Service, Store, Str};
+use klamm_net_client::TokioPlatform;
+use klamm_net_client::service_health::ServiceHealth;
+use klamm_service::{CallError, Cx, DEFAULT_CLUSTER, MemoryStore, RequestHead, Route, Service, Store, Str};
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 
 use crate::authentication::Authenticator;
 use crate::definitions::Allowed;
 use crate::error::Error;
 use crate::kafka::Cluster;
+use crate::machine::{self, Create, Execute, Factory, Reply, Visit};
 use crate::outgoing;
 use crate::server::{self, Phase, Server};
 use crate::settings::{Listener, Settings};
-use crate::task::{Create, Execute, Inbox, Mail, Shared, Task, Visit};
+use crate::supervisor::{Current, Intake, Restart, Supervisor};
+use crate::task::{Mail, OpenStore, Recipe, Shared};
 
 /// A host that has not started yet.
 pub struct Builder<S: Service> {
+    plan: Plan,
+    create: Arc<Create<S>>,
+    execute: Arc<Execute<S>>,
+}
+
+/// The part of a [`Builder`] that is the same for all services.
+struct Plan {
     name: Str,
     settings: Settings,
     clusters: BTreeMap<Str, Cluster>,
     allowed: Allowed,
-    create: Arc<Create<S>>,
-    execute: Arc<Execute<S>>,
-    open_store: Arc<OpenStore>,
+    open_store: Box<OpenStore>,
+    restart: Restart,
+    before_restart: Box<dyn Fn() + Send + Sync>,
+    before_request: Option<fn(&RequestHead)>,
 }
 
-type OpenStore = dyn Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync;
+type Starting = Pin<Box<dyn Future<Output = Result<Host, Error>> + Send>>;
 
 impl<S: Service> Builder<S> {
     /// Sets the default cluster.
@@ -46,7 +55,7 @@ impl<S: Service> Builder<S> {
     /// Adds a cluster that clients can name.
     #[must_use]
     pub fn named_cluster(mut self, name: &str, cluster: Cluster) -> Self {
-        self.clusters.insert(name.into(), cluster);
+        self.plan.clusters.insert(name.into(), cluster);
         self
     }
 
@@ -54,35 +63,69 @@ impl<S: Service> Builder<S> {
     /// By default they may name no file.
     #[must_use]
     pub fn allow_directories(mut self, directories: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
-        self.allowed.paths.extend(directories.into_iter().map(Into::into));
+        self.plan.allowed.paths.extend(directories.into_iter().map(Into::into));
         self
     }
 
     /// Allows those properties to name the files and URLs that these security settings name. The keys may have prefixes.
     #[must_use]
     pub fn allow_resources_in<'a>(mut self, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
-        pairs.into_iter().for_each(|(key, value)| self.allowed.add_named(key, value));
+        pairs.into_iter().for_each(|(key, value)| self.plan.allowed.add_named(key, value));
         self
     }
 
     /// Sets the executor of the service's calls. Its futures run on the tokio runtime, so blocking work belongs in
-    /// `spawn_blocking`. A cancelled call's future is dropped. Without an executor, each call fails with `NotSent`.
+    /// `spawn_blocking`. A cancelled call's future is dropped. A panic fails that call with `Unknown`. Without an executor,
+    /// each call fails with `NotSent`.
     #[must_use]
     pub fn calls<F>(self, execute: impl Fn(S::Call) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result<S::Reply, CallError>> + Send + 'static,
     {
-        Self { execute: Arc::new(move |call| Box::pin(execute(call))), ..self }
+        let execute = Arc::new(execute);
+        let execute: Arc<Execute<S>> = Arc::new(move |call| {
+            let execute = execute.clone();
+            Box::pin(async move { execute(call).await.map(|reply| Box::new(reply) as Reply) })
+        });
+        Self { execute, ..self }
     }
 
     /// Opens the store of each task with this function, in place of [`Settings::state_directory`]. It is called on the task's
     /// thread, with the task's index.
     #[must_use]
     pub fn stores(
-        self,
+        mut self,
         open: impl Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync + 'static,
     ) -> Self {
-        Self { open_store: Arc::new(open), ..self }
+        self.plan.open_store = Box::new(open);
+        self
+    }
+
+    /// Sets the failures after which the host creates its tasks again, with backoff. By default there are none.
+    #[must_use]
+    pub fn restart(mut self, restart: Restart) -> Self {
+        self.plan.restart = restart;
+        self
+    }
+
+    /// Calls this function between the end of the old tasks and a restart, to reset what they have shared.
+    #[must_use]
+    pub fn before_restart(mut self, reset: impl Fn() + Send + Sync + 'static) -> Self {
+        self.plan.before_restart = Box::new(reset);
+        self
+    }
+
+    /// Calls this function on a task's thread before the service gets a request. Tests inject panics with it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn before_request(mut self, inspect: fn(&RequestHead)) -> Self {
+        self.plan.before_request = Some(inspect);
+        self
+    }
+
+    #[doc(hidden)]
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        &mut self.plan.settings
     }
 
     /// Binds the listeners and starts the tasks. The current tokio runtime needs I/O and timers, and must outlive the host.
@@ -90,61 +133,90 @@ impl<S: Service> Builder<S> {
     /// # Errors
     /// A setting, a file or an address cannot be used. A store that cannot be opened is reported by [`Host::ready`].
     pub async fn start(self) -> Result<Host, Error> {
-        let Self { name, settings, clusters, allowed, create, execute, open_store } = self;
+        self.plan.start(machine::factory(self.create, self.execute), S::route).await
+    }
+}
+
+impl Plan {
+    fn new(name: &str, settings: Settings) -> Self {
+        let directory = settings.state_directory.clone();
+        Self {
+            name: name.into(),
+            settings,
+            clusters: BTreeMap::new(),
+            allowed: Allowed::default(),
+            open_store: Box::new(move |task| open_store(directory.as_deref(), task)),
+            restart: Restart::default(),
+            before_restart: Box::new(|| ()),
+            before_request: None,
+        }
+    }
+
+    /// The future is boxed, because the body of an `async fn` is compiled in each crate that awaits it.
+    #[inline(never)]
+    fn start(self, factory: Box<Factory>, route: fn(&RequestHead, usize) -> Route) -> Starting {
+        Box::pin(self.launch(factory, route))
+    }
+
+    async fn launch(
+        self,
+        factory: Box<Factory>,
+        route: fn(&RequestHead, usize) -> Route,
+    ) -> Result<Host, Error> {
+        let Self { name, settings, clusters, allowed, open_store, restart, before_restart, before_request } =
+            self;
         settings.check()?;
         let platform = TokioPlatform::current();
         let authenticator = Authenticator::open(&platform, &settings).await?;
         let bound = server::bind(&platform, &settings).await?;
         let addresses: Vec<SocketAddr> = bound.iter().map(|bound| bound.address).collect();
-        let url = advertised(&settings, &addresses).map(|listener| listener.to_string());
+        let advertised = advertised(&settings, &addresses);
+        let url = advertised.as_ref().map(ToString::to_string);
 
-        let (inboxes, receivers): (Vec<_>, Vec<_>) =
-            (0..settings.tasks).map(|_| mpsc::unbounded_channel()).unzip();
         let shared = Arc::new(Shared {
             name,
             runtime: Handle::current(),
             clusters: Arc::new(clusters),
             allowed: Arc::new(allowed),
             client: outgoing::client(&platform, &settings.tls),
-            inboxes: inboxes.into_iter().map(Inbox).collect(),
+            url: url.clone().map(Str::from),
+            before_request,
+            current: watch::Sender::new(Current { inboxes: Arc::default(), intake: Intake::Held }),
             ready: watch::Sender::new(vec![false; settings.tasks]),
+            health: watch::Sender::new(ServiceHealth::default()),
+            panics: AtomicU64::new(0),
             platform,
         });
-        let (report, reports) = mpsc::unbounded_channel();
-        for (index, inbox) in receivers.into_iter().enumerate() {
-            let mut instance = Instance::default();
-            (instance.task, instance.tasks, instance.url) =
-                (index, settings.tasks, url.clone().map(Str::from));
-            instance.clusters =
-                shared.clusters.iter().map(|(name, it)| (name.clone(), it.config.clone())).collect();
-            let (own, create, execute) = (shared.clone(), create.clone(), execute.clone());
-            let open_store = open_store.clone();
-            spawn_task(format!("{}-{index}", shared.name), &report, move || {
-                let store = open_store(index)?;
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
-                let rng = Rng::new(RandomState::new().hash_one(index));
-                let task = Task::new(own, instance, rng, store, &*create, execute);
-                runtime.map_err(|error| cannot_start(&error))?.block_on(task.run(inbox))
-            });
-        }
+        let supervisor = Supervisor {
+            shared: shared.clone(),
+            recipe: Arc::new(Recipe { factory, open_store }),
+            tasks: settings.tasks,
+            restart,
+            before_restart,
+            shutdown_timeout: settings.shutdown_timeout,
+            phase: watch::Sender::new(Phase::Serving),
+        };
+        let running = supervisor.start(Intake::Open);
 
-        let phase = watch::Sender::new(Phase::Serving);
-        let server = Arc::new(Server::new(shared.clone(), &settings, authenticator, S::route));
+        let server =
+            Arc::new(Server::new(shared.clone(), &settings, advertised.as_ref(), authenticator, route));
         for bound in bound {
             tracing::info!(service = &*shared.name, address = %bound.address, "listening for HTTP requests");
-            tokio::spawn(server.clone().accept(bound, phase.subscribe()));
+            tokio::spawn(server.clone().accept(bound, supervisor.phase.subscribe()));
         }
+
         let ((stop, stopped), (end, ended)) = (oneshot::channel(), watch::channel(None));
-        let (ready, inboxes) = (shared.ready.subscribe(), shared.inboxes.clone());
+        let (ready, health) = (shared.ready.subscribe(), shared.health.subscribe());
+        let tasks = Tasks(shared.current.subscribe());
         tokio::spawn(async move {
-            let result = supervise(&shared, &phase, reports, stopped, settings.shutdown_timeout).await;
+            let result = supervisor.run(running, stopped).await;
             match &result {
                 Ok(()) => tracing::info!(service = &*shared.name, "the service has stopped"),
                 Err(error) => tracing::error!(service = &*shared.name, %error, "the service has failed"),
             }
             end.send_replace(Some(result));
         });
-        Ok(Host { addresses, url, inboxes, ready, ended, stop: Some(stop) })
+        Ok(Host { addresses, url, tasks, ready, health, ended, stop: Some(stop) })
     }
 }
 
@@ -153,30 +225,27 @@ impl<S: Service> Builder<S> {
 pub struct Host {
     addresses: Vec<SocketAddr>,
     url: Option<String>,
-    inboxes: Vec<Inbox>,
+    tasks: Tasks,
     ready: watch::Receiver<Vec<bool>>,
+    health: watch::Receiver<ServiceHealth>,
     ended: watch::Receiver<Option<Result<(), Error>>>,
     /// Dropping it starts the shutdown.
     stop: Option<oneshot::Sender<()>>,
 }
 
 impl Host {
-    /// Prepares a host. `name` appears in logs and thread names. `create` is called once for each task, on its thread.
+    /// Prepares a host. `name` appears in logs and thread names. `create` is called for each task, on its thread,
+    /// and again after a [restart](Builder::restart).
     pub fn builder<S: Service>(
         name: &str,
         settings: Settings,
         create: impl Fn(&mut Cx<'_, S::Call>) -> S + Send + Sync + 'static,
     ) -> Builder<S> {
         let refuse = || async { Err(CallError::NotSent("the host has no executor for calls".into())) };
-        let directory = settings.state_directory.clone();
         Builder {
-            name: name.into(),
-            settings,
-            clusters: BTreeMap::new(),
-            allowed: Allowed::default(),
+            plan: Plan::new(name, settings),
             create: Arc::new(create),
             execute: Arc::new(move |_| Box::pin(refuse())),
-            open_store: Arc::new(move |task| open_store(directory.as_deref(), task)),
         }
     }
 
@@ -192,7 +261,12 @@ impl Host {
 
     /// A handle with which the program calls the service directly.
     pub fn tasks(&self) -> Tasks {
-        Tasks(self.inboxes.clone())
+        self.tasks.clone()
+    }
+
+    #[doc(hidden)]
+    pub fn health(&self) -> watch::Receiver<ServiceHealth> {
+        self.health.clone()
     }
 
     /// Waits until all tasks are ready. Cancellation-safe.
@@ -229,12 +303,12 @@ impl Host {
 
 /// The tasks of a [`Host`], for a program that embeds it.
 #[derive(Clone, Debug)]
-pub struct Tasks(Vec<Inbox>);
+pub struct Tasks(watch::Receiver<Current>);
 
 impl Tasks {
     /// The number of tasks.
     pub fn count(&self) -> usize {
-        self.0.len()
+        self.0.borrow().inboxes.len()
     }
 
     /// Calls `visit` on a task's thread, between two inputs, and performs its effects. It is dropped without a call if the task
@@ -244,57 +318,16 @@ impl Tasks {
         task: usize,
         visit: impl FnOnce(&mut S, &mut Cx<'_, S::Call>) + Send + 'static,
     ) {
-        if let Some(inbox) = self.0.get(task) {
-            let visit: Visit<S> = Box::new(visit);
-            inbox.send(Mail::Visit(Box::new(visit)));
+        let visit: Visit<S> = Box::new(visit);
+        self.send(task, Mail::Visit(Box::new(visit)));
+    }
+
+    fn send(&self, task: usize, mail: Mail) {
+        let inbox = self.0.borrow().inboxes.get(task).cloned();
+        if let Some(inbox) = inbox {
+            inbox.send(mail);
         }
     }
-}
-
-/// Runs a task on a new thread, and reports exactly one result for it.
-fn spawn_task(
-    name: String,
-    report: &mpsc::UnboundedSender<Result<(), Error>>,
-    run: impl FnOnce() -> Result<(), Error> + Send + 'static,
-) {
-    let own = report.clone();
-    let spawned = std::thread::Builder::new().name(name).spawn(move || {
-        let _ = own.send(catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| Err(panicked(&*panic))));
-    });
-    if let Err(error) = spawned {
-        let _ = report.send(Err(cannot_start(&error)));
-    }
-}
-
-/// Waits for a reason to stop, and then shuts down.
-async fn supervise(
-    shared: &Shared,
-    phase: &watch::Sender<Phase>,
-    mut reports: mpsc::UnboundedReceiver<Result<(), Error>>,
-    stopped: oneshot::Receiver<()>,
-    timeout: Duration,
-) -> Result<(), Error> {
-    let (mut result, mut running) = tokio::select! {
-        Some(result) = reports.recv() => (result, shared.inboxes.len() - 1),
-        _ = stopped => (Ok(()), shared.inboxes.len()),
-    };
-    phase.send_replace(Phase::Draining);
-    shared.ready.send_modify(|ready| ready.fill(false));
-    let stop_at = shared.platform.now().monotonic.after(timeout / 2);
-    shared.inboxes.iter().for_each(|inbox| _ = inbox.send(Mail::Drain(stop_at)));
-    let _ = tokio::time::timeout(timeout, async {
-        while let Some(next) = reports.recv().await {
-            running -= 1;
-            result = result.clone().and(next);
-        }
-        // Each listener and each connection holds a receiver.
-        phase.closed().await;
-    })
-    .await;
-    phase.send_replace(Phase::Closed);
-    shared.inboxes.iter().for_each(|inbox| _ = inbox.send(Mail::Kill));
-    phase.closed().await;
-    result.and(if running == 0 { Ok(()) } else { Err(Error::ShutdownTimedOut(timeout)) })
 }
 
 fn advertised(settings: &Settings, addresses: &[SocketAddr]) -> Option<Listener> {
@@ -317,14 +350,4 @@ fn open_store(directory: Option<&Path>, task: usize) -> Result<Box<dyn Store>, E
         return Ok(Box::new(store.map_err(|error| Error::Failed(format!("{}: {error}", file.display())))?));
     }
     Ok(Box::new(MemoryStore::new()))
-}
-
-fn cannot_start(error: &std::io::Error) -> Error {
-    Error::Failed(format!("cannot start a thread: {error}"))
-}
-
-fn panicked(panic: &(dyn Any + Send)) -> Error {
-    let message =
-        panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-    Error::Panicked(message.unwrap_or("a panic without a message").to_owned())
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use klamm_client::{ClientEffect, ClientInput, ClusterConfig};
@@ -14,7 +13,7 @@ use klamm_net_client::said::Said;
 use klamm_net_client::tickets::Tickets;
 use klamm_net_client::tls::{ClientTls, OverTls};
 use klamm_service::{
-    ClientId, ClientSpec, ClusterError, ClusterId, ClusterProperties, Identity, Secret, Str,
+    ClientId, ClientSpec, ClusterError, ClusterId, ClusterProperties, Identity, Secret, Str, isolate,
 };
 use tokio::sync::{mpsc, oneshot};
 
@@ -128,9 +127,11 @@ impl Clients {
         let (shared, inbox) = (self.shared.clone(), self.inbox.clone());
         self.shared.runtime.spawn_blocking(move || {
             let define = || definitions::define(&properties, &shared.clusters, &shared.allowed).map(Box::new);
-            inbox.send(
-                catch_unwind(AssertUnwindSafe(define)).map_or_else(Mail::Panic, |it| Mail::Defined(id, it)),
-            );
+            let result = isolate(define).unwrap_or_else(|panic| {
+                shared.note_panic("the definition of a cluster", &panic);
+                Err(ClusterError::Invalid(panic.to_string().into()))
+            });
+            inbox.send(Mail::Defined(id, result));
         });
     }
 

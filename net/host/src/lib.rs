@@ -22,11 +22,14 @@
 
 mod authentication;
 mod body;
+mod budget;
 mod definitions;
+mod effects;
 mod error;
 mod exchanges;
 mod host;
 mod kafka;
+mod machine;
 mod outgoing;
 mod passwords;
 mod properties;
@@ -34,6 +37,7 @@ mod server;
 mod settings;
 #[cfg(feature = "store")]
 mod store;
+mod supervisor;
 mod task;
 
 pub use error::Error;
@@ -42,6 +46,7 @@ pub use kafka::Cluster;
 pub use settings::{Authentication, Limits, Listener, Settings};
 #[cfg(feature = "store")]
 pub use store::DiskStore;
+pub use supervisor::Restart;
 
 /// Locks a mutex whose data stays valid if a holder panics.
 fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {

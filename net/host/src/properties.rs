@@ -73,6 +73,8 @@ impl<'a> Reader<'a> {
             advertised: self.listeners("advertised.listeners")?.into_iter().next(),
             tls: self.tls()?,
             authentication: self.authentication(jaas)?,
+            allowed_origins: self.allowed_origins()?,
+            allowed_hosts: self.allowed_hosts()?,
             limits: self.limits()?,
             http2: boolean("http2.enabled").transpose()?.unwrap_or(default.http2),
             tasks: self
@@ -90,6 +92,7 @@ impl<'a> Reader<'a> {
         Ok(Limits {
             head_bytes: self.number("max.request.header.size")?.map_or(default.head_bytes, NonZero::get),
             body_bytes: self.number("klamm.max.request.body.size")?.unwrap_or(default.body_bytes),
+            memory_bytes: self.number("klamm.max.request.memory.size")?.unwrap_or(default.memory_bytes),
             // As in rest-utils, 0 and below mean no limit.
             connections: connections
                 .map_or(default.connections, |limit| if limit > 0 { limit as usize } else { usize::MAX }),
@@ -97,6 +100,25 @@ impl<'a> Reader<'a> {
             idle_timeout: self.duration("idle.timeout.ms")?.unwrap_or(default.idle_timeout),
             body_timeout: self.duration("klamm.request.body.timeout.ms")?.unwrap_or(default.body_timeout),
         })
+    }
+
+    fn allowed_origins(&self) -> Result<Vec<String>, SettingsError> {
+        let (key, expected) = (
+            "klamm.allowed.origins",
+            "expected * or origins such as https://ui.example:8443, without a path",
+        );
+        let is_valid = |origin: &String| {
+            origin == "*" || origin.split_once("://").is_some_and(|(_, rest)| !rest.contains(['*', '/']))
+        };
+        Some(self.list(key))
+            .filter(|origins| origins.iter().all(is_valid))
+            .ok_or_else(|| refuse(key, expected))
+    }
+
+    fn allowed_hosts(&self) -> Result<Vec<String>, SettingsError> {
+        let (key, expected) = ("klamm.allowed.hosts", "expected * or host names, without a port");
+        let is_valid = |host: &String| host == "*" || !host.contains(['*', ':', '/']);
+        Some(self.list(key)).filter(|hosts| hosts.iter().all(is_valid)).ok_or_else(|| refuse(key, expected))
     }
 
     fn listeners(&self, key: &str) -> Result<Vec<Listener>, SettingsError> {

@@ -24,6 +24,10 @@ pub struct Settings {
     pub tls: TlsSettings,
     /// `authentication.*`.
     pub authentication: Authentication,
+    /// `klamm.allowed.origins`: web pages of other sites that may send changing requests, as `SCHEME://HOST[:PORT]`. `*` is any.
+    pub allowed_origins: Vec<String>,
+    /// `klamm.allowed.hosts`: further names under which clients may address a listener without TLS. `*` is any.
+    pub allowed_hosts: Vec<String>,
     /// The limits on clients.
     pub limits: Limits,
     /// `http2.enabled`.
@@ -43,6 +47,8 @@ impl Default for Settings {
             advertised: None,
             tls: TlsSettings::default(),
             authentication: Authentication::default(),
+            allowed_origins: Vec::new(),
+            allowed_hosts: Vec::new(),
             limits: Limits::default(),
             http2: true,
             tasks: 1,
@@ -187,6 +193,9 @@ pub struct Limits {
     pub head_bytes: u32,
     /// `klamm.max.request.body.size`: a larger body gets 413.
     pub body_bytes: u64,
+    /// `klamm.max.request.memory.size`: the bodies and unsent responses of all requests. Above it, a request gets 503. A value
+    /// below `body_bytes` counts as that.
+    pub memory_bytes: u64,
     /// `server.connection.limit`: one more connection closes the one that has been idle longest, or is closed if none is idle.
     pub connections: usize,
     /// `klamm.max.concurrent.requests`: one more request gets 503.
@@ -202,6 +211,8 @@ impl Default for Limits {
         Self {
             head_bytes: 16 << 10,
             body_bytes: 16 << 20,
+            // Sixteen of the largest bodies, or four of the largest responses of the REST proxy.
+            memory_bytes: 256 << 20,
             connections: 4096,
             requests: 1024,
             idle_timeout: Duration::from_secs(30),

@@ -2,31 +2,31 @@
 
 use std::collections::BTreeMap;
 use std::future::pending;
-use std::pin::Pin;
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use klamm_client::ClientInput;
 use klamm_net_client::http::Client;
+use klamm_net_client::service_health::ServiceHealth;
 use klamm_net_client::{Platform as _, TokioPlatform};
 use klamm_service::{
-    CallError, CallId, ClusterError, ClusterId, Cx, Effect, Environment, Event, ExchangeId, Halt, HttpInput,
-    Input, Instance, Level, Metrics, Rng, Secret, Service, Store, Str, Timestamp, earliest,
+    ClusterError, ClusterId, ExchangeId, HttpInput, Input, Instance, Metrics, Panic, RequestHead, Rng,
+    Secret, Store, Str, Timestamp, earliest, isolate,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot, watch};
-use tokio::task::{AbortHandle, JoinSet};
 
 use crate::definitions::Allowed;
+use crate::effects::{Ended, Performer};
 use crate::error::Error;
-use crate::exchanges::{Arrival, Exchanges};
-use crate::kafka::{Clients, Cluster, ClusterKey};
-use crate::server::shutting_down;
+use crate::exchanges::Arrival;
+use crate::kafka::{Cluster, ClusterKey};
+use crate::machine::{Factory, Machine, Reply};
+use crate::supervisor::Current;
 
-pub(crate) type Create<S> = dyn Fn(&mut Cx<'_, <S as Service>::Call>) -> S + Send + Sync;
-pub(crate) type Execute<S> = dyn Fn(<S as Service>::Call) -> Running<<S as Service>::Reply> + Send + Sync;
-pub(crate) type Visit<S> = Box<dyn FnOnce(&mut S, &mut Cx<'_, <S as Service>::Call>) + Send>;
-type Running<R> = Pin<Box<dyn Future<Output = Result<R, CallError>> + Send>>;
+pub(crate) type OpenStore = dyn Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync;
 
 /// What other threads tell a task.
 pub(crate) enum Mail {
@@ -39,12 +39,12 @@ pub(crate) enum Mail {
     Defined(ClusterId, Result<Box<Cluster>, ClusterError>),
     Message(usize, Bytes),
     Metrics(oneshot::Sender<Metrics>),
-    /// A [`Visit`].
+    /// A [`Visit`](crate::machine::Visit).
     Visit(Box<dyn std::any::Any + Send>),
     /// A shutdown begins. `Stop` is due at this time at the latest.
     Drain(Timestamp),
-    /// `Service::route` has panicked on another thread.
-    Panic(Box<dyn std::any::Any + Send>),
+    /// The rest of this request body does not fit into the memory budget.
+    OverBudget(ExchangeId),
     /// The shutdown has timed out.
     Kill,
 }
@@ -64,6 +64,12 @@ impl Inbox {
     }
 }
 
+/// How a task is created. The functions may own a locked directory, so they are dropped before the host reports its end.
+pub(crate) struct Recipe {
+    pub(crate) factory: Box<Factory>,
+    pub(crate) open_store: Box<OpenStore>,
+}
+
 /// What the tasks of a host have in common.
 pub(crate) struct Shared {
     pub(crate) name: Str,
@@ -73,9 +79,26 @@ pub(crate) struct Shared {
     pub(crate) clusters: Arc<BTreeMap<Str, Cluster>>,
     pub(crate) allowed: Arc<Allowed>,
     pub(crate) client: Client,
-    pub(crate) inboxes: Vec<Inbox>,
+    pub(crate) url: Option<Str>,
+    pub(crate) before_request: Option<fn(&RequestHead)>,
+    pub(crate) current: watch::Sender<Current>,
     /// One flag for each task.
     pub(crate) ready: watch::Sender<Vec<bool>>,
+    pub(crate) health: watch::Sender<ServiceHealth>,
+    /// Panics that needed no restart.
+    pub(crate) panics: AtomicU64,
+}
+
+impl Shared {
+    /// Reports a panic that has failed only this piece of work.
+    pub(crate) fn note_panic(&self, work: &str, panic: &Panic) {
+        self.panics.fetch_add(1, Ordering::Relaxed);
+        tracing::error!(
+            service = &*self.name,
+            error = panic.message(),
+            "{work} has panicked; report this as a bug"
+        );
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -86,84 +109,99 @@ enum Phase {
     Stopping,
 }
 
-/// Why the loop ends: `Ok` for a clean halt.
-struct Ended(Result<(), Error>);
-
-pub(crate) struct Task<S: Service> {
-    shared: Arc<Shared>,
-    index: usize,
-    service: S,
-    environment: Environment<S::Call>,
-    store: Box<dyn Store>,
-    clients: Clients,
-    exchanges: Exchanges,
-    execute: Arc<Execute<S>>,
-    running: JoinSet<(CallId, Result<S::Reply, CallError>)>,
-    /// The calls whose replies the service awaits.
-    calls: BTreeMap<CallId, AbortHandle>,
+struct Task<'a> {
+    service: Box<dyn Machine>,
+    performer: &'a mut Performer,
     phase: Phase,
     is_ready: bool,
 }
 
-impl<S: Service> Task<S> {
-    pub(crate) fn new(
-        shared: Arc<Shared>,
-        instance: Instance,
-        rng: Rng,
-        mut store: Box<dyn Store>,
-        create: &Create<S>,
-        execute: Arc<Execute<S>>,
-    ) -> Self {
-        let index = instance.task;
-        let inbox = &shared.inboxes[index];
-        let mut environment = Environment::new(instance, rng);
-        Self {
-            service: create(&mut environment.cx(shared.platform.now(), &mut *store)),
-            clients: Clients::new(shared.clone(), inbox.clone()),
-            exchanges: Exchanges::new(inbox.clone(), shared.client.clone(), shared.runtime.clone()),
-            running: JoinSet::new(),
-            calls: BTreeMap::new(),
-            phase: Phase::Serving,
-            is_ready: false,
-            shared,
-            index,
-            environment,
-            store,
-            execute,
+/// Runs a task on this thread until it ends. The service is dropped then, also after a panic, which may have left it inconsistent.
+pub(crate) fn run(
+    shared: &Arc<Shared>,
+    recipe: &Recipe,
+    index: usize,
+    inboxes: Arc<[Inbox]>,
+    mut inbox: mpsc::UnboundedReceiver<Mail>,
+) -> Ended {
+    let mut instance = Instance::default();
+    (instance.task, instance.tasks, instance.url) = (index, inboxes.len(), shared.url.clone());
+    instance.clusters =
+        shared.clusters.iter().map(|(name, cluster)| (name.clone(), cluster.config.clone())).collect();
+
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+    let runtime = runtime.map_err(|error| crate::error::cannot_start(&error));
+    let (runtime, store) = match runtime.and_then(|runtime| Ok((runtime, (recipe.open_store)(index)?))) {
+        Ok(opened) => opened,
+        Err(error) => {
+            return_requests(inbox);
+            return Ended::Failed(error);
+        }
+    };
+
+    let mut performer = Performer::new(shared.clone(), index, inboxes, store);
+    let served = isolate(|| {
+        let service =
+            (recipe.factory)(instance, Rng::new(RandomState::new().hash_one(index)), &mut performer)?;
+        let task = Task { service, performer: &mut performer, phase: Phase::Serving, is_ready: false };
+        Ok(runtime.block_on(task.serve(&mut inbox)))
+    });
+    let ended = match served {
+        Ok(Ok(ended) | Err(ended)) => ended,
+        Err(panic) => Ended::panicked(&panic),
+    };
+
+    // Peers and calls do not wait for the Kafka connections.
+    let Performer { clients, exchanges, running, store, .. } = performer;
+    shared.ready.send_modify(|ready| ready[index] = false);
+    return_requests(inbox);
+    match ended {
+        Ended::Done => drop(exchanges),
+        Ended::Failed(_) | Ended::Bug(_) => exchanges.fail(),
+    }
+    drop((running, store));
+    runtime.block_on(clients.shut_down());
+    ended
+}
+
+/// The service has not seen the requests in its inbox, so its successor can serve them.
+fn return_requests(mut inbox: mpsc::UnboundedReceiver<Mail>) {
+    inbox.close();
+    while let Some(mail) = inbox.blocking_recv() {
+        if let Mail::Request(arrival) = mail {
+            arrival.give_back();
         }
     }
+}
 
-    /// Runs until the service halts.
-    pub(crate) async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Mail>) -> Result<(), Error> {
-        let mut step = self.perform().and_then(|()| self.deliver(Input::Start));
-        let result = loop {
+impl Task<'_> {
+    async fn serve(mut self, inbox: &mut mpsc::UnboundedReceiver<Mail>) -> Ended {
+        let mut step = self.deliver(Input::Start);
+        loop {
             match step {
-                Ok(()) => step = self.step(&mut inbox).await,
-                Err(Ended(result)) => break result,
+                Ok(()) => step = self.step(inbox).await,
+                Err(ended) => return ended,
             }
-        };
-        // Peers and calls do not wait for the Kafka connections.
-        drop((inbox, self.exchanges, self.running, self.store));
-        self.clients.shut_down().await;
-        result
+        }
     }
 
     /// Waits for one event, and delivers the inputs that follow from it.
     async fn step(&mut self, inbox: &mut mpsc::UnboundedReceiver<Mail>) -> Result<(), Ended> {
-        if let Some((id, token)) = self.clients.next_token() {
+        if let Some((id, token)) = self.performer.clients.next_token() {
             return self.deliver(Input::Kafka(id, ClientInput::Token(token)));
         }
-        let now = self.shared.platform.now().monotonic;
+        let now = self.performer.shared.platform.now().monotonic;
         let stop_at = if let Phase::Draining(at) = self.phase { Some(at) } else { None };
-        if stop_at.is_some_and(|at| at <= now || !self.exchanges.has_incoming()) {
+        if stop_at.is_some_and(|at| at <= now || !self.performer.exchanges.has_incoming()) {
             self.phase = Phase::Stopping;
             return self.deliver(Input::Stop);
         }
         let is_ready = self.phase == Phase::Serving && self.service.is_ready();
         if std::mem::replace(&mut self.is_ready, is_ready) != is_ready {
-            self.shared.ready.send_modify(|ready| ready[self.index] = is_ready);
+            self.performer.shared.ready.send_modify(|ready| ready[self.performer.index] = is_ready);
         }
-        let (deadline, platform) = (earliest([self.service.next_deadline(), stop_at]), &self.shared.platform);
+        let (deadline, platform) =
+            (earliest([self.service.next_deadline(), stop_at]), &self.performer.shared.platform);
         let wake = async {
             match deadline {
                 // A timer would round up to the next millisecond.
@@ -175,9 +213,9 @@ impl<S: Service> Task<S> {
         // The choice among ready branches is random, so that none of them starves.
         tokio::select! {
             Some(mail) = inbox.recv() => self.on_mail(mail),
-            (id, input) = self.clients.next() => self.deliver(Input::Kafka(id, input)),
-            Some(joined) = self.running.join_next() => match joined {
-                Ok((id, result)) if self.calls.remove(&id).is_some() => self.deliver(Input::Reply(id, result)),
+            (id, input) = self.performer.clients.next() => self.deliver(Input::Kafka(id, input)),
+            Some(joined) = self.performer.running.join_next() => match joined {
+                Ok((id, result)) if self.performer.calls.remove(&id).is_some() => self.deliver(Input::Reply(id, result)),
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                 _ => Ok(()),
             },
@@ -187,97 +225,60 @@ impl<S: Service> Task<S> {
 
     fn on_mail(&mut self, mail: Mail) -> Result<(), Ended> {
         match mail {
-            Mail::Request(arrival) if self.phase != Phase::Serving => {
-                drop(arrival.responder.send(shutting_down()))
-            }
+            Mail::Request(arrival) if self.phase != Phase::Serving => arrival.give_back(),
             Mail::Request(arrival) => {
-                let (id, request) = (arrival.id, self.exchanges.on_arrival(*arrival));
-                self.deliver_parts(id, Some(request))?;
+                let id = arrival.id;
+                if let Some(head) = self.performer.exchanges.on_arrival(*arrival) {
+                    if let Some(inspect) = self.performer.shared.before_request {
+                        inspect(&head);
+                    }
+                    self.deliver_parts(id, Some(HttpInput::Request(head)))?;
+                }
+            }
+            Mail::OverBudget(id) => {
+                let closed = self.performer.exchanges.on_over_budget(id);
+                self.deliver_parts(id, closed)?;
             }
             Mail::Part(id, part, place) => {
-                let part = self.exchanges.on_part(id, part, place);
+                let part = self.performer.exchanges.on_part(id, part, place);
                 self.deliver_parts(id, part)?;
             }
             Mail::Resumed(id) => self.deliver_parts(id, None)?,
-            Mail::Token(cluster, token) => self.clients.on_token(&cluster, token),
+            Mail::Token(cluster, token) => self.performer.clients.on_token(&cluster, token),
             Mail::Defined(id, result) => {
-                if let Some(result) = self.clients.on_defined(id, result) {
+                if let Some(result) = self.performer.clients.on_defined(id, result) {
                     self.deliver(Input::Cluster(id, result))?;
                 }
             }
             Mail::Message(from, message) => self.deliver(Input::Message(from, message))?,
             Mail::Metrics(reply) => {
                 let mut metrics = Metrics::default();
-                self.service.metrics(&mut metrics);
-                let _ = reply.send(metrics);
-            }
-            Mail::Visit(visit) => {
-                if let Ok(visit) = visit.downcast::<Visit<S>>() {
-                    let now = self.shared.platform.now();
-                    visit(&mut self.service, &mut self.environment.cx(now, &mut *self.store));
-                    self.perform()?;
+                // It cannot change the service, so that continues.
+                match isolate(|| self.service.metrics(&mut metrics)) {
+                    Ok(()) => drop(reply.send(metrics)),
+                    Err(panic) => self.performer.shared.note_panic("the report of metrics", &panic),
                 }
             }
+            Mail::Visit(visit) => self.service.visit(self.performer, visit)?,
+            // The host may stop while it drains the tasks for a restart.
+            Mail::Drain(_) if self.phase != Phase::Serving => {}
             Mail::Drain(stop_at) => {
                 self.phase = Phase::Draining(stop_at);
                 self.deliver(Input::Drain)?;
             }
-            Mail::Panic(panic) => std::panic::resume_unwind(panic),
-            Mail::Kill => return Err(Ended(Ok(()))),
+            Mail::Kill => return Err(Ended::Done),
         }
         Ok(())
     }
 
     fn deliver_parts(&mut self, id: ExchangeId, mut first: Option<HttpInput>) -> Result<(), Ended> {
-        while let Some(part) = first.take().or_else(|| self.exchanges.next_held(id)) {
+        while let Some(part) = first.take().or_else(|| self.performer.exchanges.next_held(id)) {
             self.deliver(Input::Http(id, part))?;
         }
         Ok(())
     }
 
-    fn deliver(&mut self, input: Input<S::Reply>) -> Result<(), Ended> {
-        self.service.handle(&mut self.environment.cx(self.shared.platform.now(), &mut *self.store), input);
-        self.perform()
-    }
-
-    fn perform(&mut self) -> Result<(), Ended> {
-        for effect in self.environment.take_effects() {
-            let mut performed = Ok(());
-            match effect {
-                Effect::OpenClient(id, spec) => performed = self.clients.open(id, spec),
-                Effect::Kafka(id, effect) => performed = self.clients.perform(id, effect),
-                Effect::CloseClient(id) => self.clients.close(id),
-                Effect::DefineCluster(id, properties) => self.clients.define(id, *properties),
-                Effect::ReleaseCluster(id) => self.clients.release(id),
-                Effect::Http(id, effect) => performed = self.exchanges.perform(id, effect),
-                Effect::Call(id, call) => {
-                    let execute = self.execute.clone();
-                    let call = async move { (id, execute(call).await) };
-                    self.calls.insert(id, self.running.spawn_on(call, &self.shared.runtime));
-                }
-                Effect::Cancel(id) => self.calls.remove(&id).iter().for_each(AbortHandle::abort),
-                Effect::Message(task, message) => {
-                    self.shared.inboxes[task].send(Mail::Message(self.index, message));
-                }
-                Effect::Observe(event) => log(&self.shared.name, self.index, &event),
-                Effect::Halt(Halt::Done) => return Err(Ended(Ok(()))),
-                Effect::Halt(Halt::Failed(reason)) => {
-                    return Err(Ended(Err(Error::Failed(reason.to_string()))));
-                }
-                _ => performed = Err("it requested an effect that this host does not know"),
-            }
-            performed.map_err(|why| Ended(Err(Error::Failed(format!("the service has a bug: {why}")))))?;
-        }
-        Ok(())
-    }
-}
-
-fn log(service: &str, task: usize, event: &Event) {
-    // `tracing` needs the names of fields at compile time, so the event's own fields are a part of the message.
-    match event.level {
-        Level::Error => tracing::error!(service, task, event = event.name, "{event}"),
-        Level::Warn => tracing::warn!(service, task, event = event.name, "{event}"),
-        Level::Info => tracing::info!(service, task, event = event.name, "{event}"),
-        _ => tracing::debug!(service, task, event = event.name, "{event}"),
+    fn deliver(&mut self, input: Input<Reply>) -> Result<(), Ended> {
+        self.service.deliver(self.performer, input)
     }
 }

@@ -271,7 +271,7 @@ def bad_input():
         (40301, "POST", f"{instance}/subscription", {"topics": [OWNERS]}, ""),
     ]:
         rest.fails(code, method, url, body, kind and media(kind))
-    rest.fails(415, "POST", f"{instance}/offsets", Origin="http://localhost:1")
+    rest.fails(403, "POST", f"{instance}/offsets", Origin="http://localhost:1")
     equal(rest.ok("GET", f"{v2}/partitions/0/offsets")["end_offset"], 0, "records")
 
 

@@ -64,6 +64,9 @@ pub(super) fn read(mut from: Configuration) -> Result<Setup, Failure> {
     let cluster = kafka::read(&mut from, ssl, &mut config)?;
     let mut settings = from.settings()?;
     settings.authentication.pass_through = config.caller_mechanism.is_some();
+    // The host refuses other origins, and the server grants these their CORS headers.
+    settings.allowed_origins.extend(config.allowed_origins.iter().map(ToString::to_string));
+    config.allowed_origins = settings.allowed_origins.iter().map(|origin| origin.as_str().into()).collect();
     config.body_bytes_max = usize::try_from(settings.limits.body_bytes).unwrap_or(usize::MAX);
     config.thread.close_timeout_ms =
         u32::try_from(settings.shutdown_timeout.as_millis() * 2 / 5).unwrap_or(u32::MAX);

@@ -15,6 +15,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
+use super::browsers::HostCheck;
 use super::socket::Socket;
 use super::{Phase, Server, reached};
 use crate::body::PIECE_BYTES;
@@ -29,8 +30,7 @@ const GOODBYE: Duration = Duration::from_secs(1);
 
 pub(super) struct Connection {
     pub(super) peer: IpAddr,
-    /// Its listener is on the loopback interface, without TLS.
-    pub(super) is_local: bool,
+    pub(super) host_check: HostCheck,
     /// The subject of the client's certificate.
     pub(super) subject: OnceLock<Str>,
     activity: Mutex<Activity>,
@@ -46,10 +46,10 @@ struct Activity {
 }
 
 impl Connection {
-    pub(super) fn new(peer: IpAddr, is_local: bool) -> Self {
+    pub(super) fn new(peer: IpAddr, host_check: HostCheck) -> Self {
         Self {
             peer,
-            is_local,
+            host_check,
             subject: OnceLock::new(),
             activity: Mutex::new(Activity { requests: BTreeMap::new(), since: Instant::now() }),
             close_now: Notify::new(),

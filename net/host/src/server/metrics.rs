@@ -1,6 +1,7 @@
 //! `/metrics`: the host's counters, and those of the tasks.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hyper::{Method, StatusCode};
@@ -52,11 +53,11 @@ impl Server {
             inbox.send(Mail::Metrics(reply));
             answer
         };
-        let answers: Vec<_> = self.shared.inboxes.iter().map(ask).collect();
+        let answers: Vec<_> = self.shared.current.borrow().inboxes.iter().map(ask).collect();
         let (mut all, mut silent, deadline) = (Metrics::default(), 0, Instant::now() + TASK_TIMEOUT);
         for (task, answer) in answers.into_iter().enumerate() {
             match timeout_at(deadline, answer).await {
-                Ok(Ok(metrics)) if self.shared.inboxes.len() == 1 => all.merge(metrics, &[]),
+                Ok(Ok(metrics)) if self.tasks == 1 => all.merge(metrics, &[]),
                 Ok(Ok(metrics)) => all.merge(metrics, &[("host_task", &task.to_string())]),
                 _ => silent += 1,
             }
@@ -71,6 +72,23 @@ impl Server {
         ] {
             all.gauge(name, help, &[], value as f64);
         }
+
+        let help = "Bytes of request bodies and unsent responses in the memory budget.";
+        all.gauge("klamm_http_request_memory_bytes", help, &[], self.budget.used() as f64);
+        let (failures, panics) =
+            (self.shared.health.borrow().failures, self.shared.panics.load(Ordering::Relaxed));
+        all.counter(
+            "klamm_service_failures_total",
+            "Failures after which the service is restarted.",
+            &[],
+            failures,
+        );
+        all.counter(
+            "klamm_service_isolated_panics_total",
+            "Panics in the host that needed no restart.",
+            &[],
+            panics,
+        );
         all
     }
 }

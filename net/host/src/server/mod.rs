@@ -2,6 +2,7 @@
 //!
 //! **Invariant:** a listener never stops accepting. At the limit of connections, the one that has been idle longest is closed.
 
+mod browsers;
 mod connection;
 mod metrics;
 mod request;
@@ -22,14 +23,16 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 
 use crate::authentication::Authenticator;
+use crate::budget::Budget;
 use crate::error::Error;
 use crate::lock;
 use crate::properties::invalid;
-use crate::settings::{Limits, Settings};
+use crate::settings::{Limits, Listener, Settings};
 use crate::task::Shared;
+use browsers::{Guard, HostCheck};
 use connection::Connection;
 use metrics::Counters;
-pub(crate) use request::{rejection, shutting_down, too_large};
+pub(crate) use request::{over_budget, rejection, too_large};
 
 /// How long nothing is accepted when the process has no file descriptor left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -79,8 +82,9 @@ pub(crate) struct Server {
     shared: Arc<Shared>,
     limits: Limits,
     http2: bool,
-    /// The host names in the settings.
-    names: Vec<String>,
+    tasks: usize,
+    guard: Guard,
+    budget: Arc<Budget>,
     authenticator: Authenticator,
     route: fn(&RequestHead, usize) -> Route,
     handshakes: Places,
@@ -99,6 +103,7 @@ impl Server {
     pub(crate) fn new(
         shared: Arc<Shared>,
         settings: &Settings,
+        advertised: Option<&Listener>,
         authenticator: Authenticator,
         route: fn(&RequestHead, usize) -> Route,
     ) -> Self {
@@ -108,7 +113,9 @@ impl Server {
             shared,
             limits,
             http2: settings.http2,
-            names: settings.listeners.iter().chain(&settings.advertised).map(|it| it.host.clone()).collect(),
+            tasks: settings.tasks,
+            guard: Guard::new(settings, advertised),
+            budget: Arc::new(Budget::new(limits.memory_bytes.max(limits.body_bytes))),
             authenticator,
             route,
             handshakes: Places::new(2),
@@ -124,7 +131,11 @@ impl Server {
 
     /// Accepts connections until the shutdown begins.
     pub(crate) async fn accept(self: Arc<Self>, bound: Bound, phase: watch::Receiver<Phase>) {
-        let is_local = bound.address.ip().is_loopback() && bound.tls.is_none();
+        let host_check = match bound.tls {
+            None if bound.address.ip().is_loopback() => HostCheck::All,
+            None if !self.authenticator.requires_credentials() => HostCheck::Browsers,
+            _ => HostCheck::None,
+        };
         loop {
             let accepted = tokio::select! {
                 biased;
@@ -146,7 +157,7 @@ impl Server {
                 continue;
             }
             let (id, connection) =
-                (self.next_id(), Arc::new(Connection::new(peer.ip().to_canonical(), is_local)));
+                (self.next_id(), Arc::new(Connection::new(peer.ip().to_canonical(), host_check)));
             lock(&self.connections).insert(id, connection.clone());
             let (server, tls, phase) = (self.clone(), bound.tls.clone(), phase.clone());
             tokio::spawn(async move {

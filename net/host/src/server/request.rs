@@ -1,7 +1,6 @@
 //! One request: the host's own endpoints, the limits, authentication, and the way to a task and back.
 
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,17 +14,20 @@ use hyper::header::{
 };
 use hyper::{Method, Request, Response, StatusCode, Version};
 use klamm_net_client::Platform as _;
-use klamm_net_client::http::{host_name, is_direct_host};
-use klamm_service::{CloseReason, ExchangeId, HttpInput, RequestHead};
+use klamm_service::{CloseReason, ExchangeId, HttpInput, RequestHead, isolate};
+use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Server;
+use super::browsers::Refusal;
 use super::connection::Connection;
 use super::websocket::Handshake;
 use crate::authentication::Denied;
 use crate::body::{Receiving, Sending, aborted};
-use crate::exchanges::Arrival;
+use crate::budget::Charge;
+use crate::exchanges::{Answer, Arrival};
 use crate::lock;
+use crate::supervisor::{Current, HOLD, Intake};
 use crate::task::{Inbox, Mail};
 
 /// Set in the ids of incoming exchanges. A task numbers its outgoing ones from 1.
@@ -40,7 +42,7 @@ impl Server {
     ) -> io::Result<Response<Tracked>> {
         let handshake = Handshake::of(&mut request);
         let (start, method, uri) = (Instant::now(), request.method().clone(), request.uri().clone());
-        let mut serving = Serving { id: self.next_id(), connection, slot: None, task: None };
+        let mut serving = Serving { id: self.next_id(), connection, slot: None, charge: None, task: None };
         serving.connection.note(serving.id, false);
         let mut response = self.dispatch(&mut serving, request).await.ok_or_else(aborted)?;
         let (status, elapsed) = (response.status(), start.elapsed());
@@ -69,7 +71,7 @@ impl Server {
         if let Some(handshake) = handshake.filter(|_| Handshake::is_accepted(&response)) {
             let (id, connection) = (self.next_id(), serving.connection.clone());
             let messages = Tracked { body: response.into_body(), serving };
-            let serving = Serving { id, connection, slot: None, task: None };
+            let serving = Serving { id, connection, slot: None, charge: None, task: None };
             let switching = handshake.complete(messages, self.limits.idle_timeout);
             return Ok(switching.map(|body| Tracked { body, serving }));
         }
@@ -85,6 +87,13 @@ impl Server {
         };
         let is_read = matches!(parts.method, Method::GET | Method::HEAD);
         match target.path() {
+            // The process is alive, and a restart of it would not help.
+            "/healthz" if is_read && self.is_down() => {
+                return Some(text(StatusCode::OK, "ok, but the service is restarting\n"));
+            }
+            "/readyz" if is_read && self.is_down() => {
+                return Some(text(StatusCode::SERVICE_UNAVAILABLE, "not ready: the service is restarting\n"));
+            }
             "/healthz" if is_read => return Some(text(StatusCode::OK, "ok\n")),
             "/readyz" if is_read && self.is_ready() => return Some(text(StatusCode::OK, "ready\n")),
             "/readyz" if is_read => return Some(text(StatusCode::SERVICE_UNAVAILABLE, "not ready\n")),
@@ -93,9 +102,10 @@ impl Server {
         if let Some(host) = parts.uri.authority().and_then(|host| HeaderValue::from_str(host.as_str()).ok()) {
             parts.headers.insert(HOST, host);
         }
-        if serving.connection.is_local && !parts.headers.get(HOST).is_none_or(|host| self.knows(host)) {
-            let why = "unknown host name: use localhost or an IP address, or set advertised.listeners";
-            return Some(rejection(StatusCode::MISDIRECTED_REQUEST, why));
+        if let Err(refusal) =
+            self.guard.check(serving.connection.host_check, &parts.method, &mut parts.headers)
+        {
+            return Some(refused(refusal));
         }
         let Ok(slot) = self.slots.clone().try_acquire_owned() else {
             self.note_overload("klamm.max.concurrent.requests is reached");
@@ -123,39 +133,74 @@ impl Server {
     async fn deliver(
         &self,
         serving: &mut Serving,
-        head: Box<RequestHead>,
-        body: Receiving,
+        mut head: Box<RequestHead>,
+        mut body: Receiving,
     ) -> Option<Response<Sending>> {
-        let inboxes = &self.shared.inboxes;
-        let route = match catch_unwind(AssertUnwindSafe(|| (self.route)(&head, inboxes.len()))) {
+        let route = match isolate(|| (self.route)(&head, self.tasks)) {
             Ok(route) => route,
             Err(panic) => {
-                inboxes[0].send(Mail::Panic(panic));
-                return None;
+                self.shared.note_panic("the routing of a request", &panic);
+                return Some(rejection(
+                    StatusCode::INTERNAL_SERVER_ERROR,
+                    "internal error; see the log of the service",
+                ));
             }
         };
         let limits = (!route.is_stream).then_some(self.limits);
         if limits.is_some_and(|limits| body.declared_bytes() > limits.body_bytes) {
             return Some(too_large());
         }
-        let task = route.task.unwrap_or_else(|| self.last_task.fetch_add(1, Ordering::Relaxed) as usize);
-        let inbox = &inboxes[task % inboxes.len()];
-        let (id, (responder, response)) = (ExchangeId(INCOMING | serving.id), oneshot::channel());
-        if !inbox.send(Mail::Request(Box::new(Arrival { id, head, body, limits, responder }))) {
-            return Some(shutting_down());
+
+        let task = route.task.unwrap_or_else(|| self.last_task.fetch_add(1, Ordering::Relaxed) as usize)
+            % self.tasks;
+        let id = ExchangeId(INCOMING | serving.id);
+        let charge = serving.charge.insert(Arc::new(Charge::new(self.budget.clone()))).clone();
+        // A task that ends returns the requests that its service has not seen.
+        loop {
+            let inbox = match self.inbox(task, serving.task.take()).await {
+                Ok(inbox) => serving.task.insert(inbox),
+                Err(why) => return Some(unavailable(why)),
+            };
+
+            let (responder, answer) = oneshot::channel();
+            let arrival = Box::new(Arrival { id, head, body, limits, charge: charge.clone(), responder });
+            if let Err(SendError(Mail::Request(arrival))) = inbox.0.send(Mail::Request(arrival)) {
+                arrival.give_back();
+            }
+            (head, body) = match answer.await.ok()? {
+                Answer::Response(response) => return Some(response),
+                Answer::Returned(head, body) => (head, body),
+            };
         }
-        serving.task = Some(inbox.clone());
-        response.await.ok()
+    }
+
+    /// The inbox of a task, other than one that has `ended`. It waits for a restart that is near.
+    async fn inbox(&self, task: usize, ended: Option<Inbox>) -> Result<Inbox, &'static str> {
+        const RESTARTING: &str = "the service has failed and is restarting; try again";
+        let has_ended = |inbox: &Inbox| ended.as_ref().is_some_and(|ended| ended.0.same_channel(&inbox.0));
+        let decide = |current: &Current| match current.intake {
+            Intake::Open if !has_ended(&current.inboxes[task]) => Some(Ok(current.inboxes[task].clone())),
+            Intake::Open | Intake::Held => None,
+            Intake::Down => Some(Err(RESTARTING)),
+            Intake::Closed => Some(Err("the service is shutting down; try again")),
+        };
+        if let Some(decided) = decide(&self.shared.current.borrow()) {
+            return decided;
+        }
+
+        // The delay and the start take `HOLD` each at most. The third is for the old tasks to end.
+        let mut current = self.shared.current.subscribe();
+        let waited =
+            tokio::time::timeout(3 * HOLD, current.wait_for(|current| decide(current).is_some())).await;
+        waited.ok().and_then(Result::ok).and_then(|current| decide(&current)).unwrap_or(Err(RESTARTING))
     }
 
     pub(super) fn is_ready(&self) -> bool {
-        !self.shared.ready.borrow().contains(&false)
+        !self.is_down() && !self.shared.ready.borrow().contains(&false)
     }
 
-    /// A web page whose name was made to resolve to this machine (DNS rebinding) must not reach a listener on the loopback interface.
-    fn knows(&self, host: &HeaderValue) -> bool {
-        let host = host.to_str().unwrap_or_default();
-        is_direct_host(host) || self.names.iter().any(|known| known.eq_ignore_ascii_case(host_name(host)))
+    fn is_down(&self) -> bool {
+        self.shared.health.borrow().is_down
     }
 
     fn deny(&self, connection: &Connection, denied: Denied) -> Response<Sending> {
@@ -191,8 +236,20 @@ pub(crate) fn too_large() -> Response<Sending> {
     rejection(StatusCode::PAYLOAD_TOO_LARGE, "the request body exceeds klamm.max.request.body.size")
 }
 
-pub(crate) fn shutting_down() -> Response<Sending> {
-    unavailable("the service is shutting down; try again")
+pub(crate) fn over_budget() -> Response<Sending> {
+    unavailable("the requests in progress have reached klamm.max.request.memory.size; try again")
+}
+
+fn refused(refusal: Refusal) -> Response<Sending> {
+    match refusal {
+        Refusal::UnknownHost => rejection(
+            StatusCode::MISDIRECTED_REQUEST,
+            "unknown host name: use localhost or an IP address, or add the name to klamm.allowed.hosts",
+        ),
+        Refusal::ForeignOrigin => {
+            rejection(StatusCode::FORBIDDEN, "the origin of this web page is not in klamm.allowed.origins")
+        }
+    }
 }
 
 fn unavailable(message: &'static str) -> Response<Sending> {
@@ -217,6 +274,8 @@ struct Serving {
     id: u64,
     connection: Arc<Connection>,
     slot: Option<OwnedSemaphorePermit>,
+    /// Its memory stays charged until the response is sent.
+    charge: Option<Arc<Charge>>,
     /// The task that may still work on the exchange.
     task: Option<Inbox>,
 }

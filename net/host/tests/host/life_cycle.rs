@@ -62,15 +62,13 @@ async fn a_shutdown_ends_at_its_deadline() {
 }
 
 #[tokio::test]
-async fn a_bug_in_one_task_stops_the_host_with_an_error() {
+async fn without_restarts_a_bug_in_one_task_stops_the_host_with_an_error() {
     for (path, expected) in [
         ("/panic", "an internal check failed: the service has a bug"),
-        ("/call/panic", "an internal check failed: the executor has a bug"),
-        ("/panic-in-route", "an internal check failed: assertion"),
         ("/write-first", "the service has a bug: it wrote to a body"),
     ] {
         let mut host = start(&[("klamm.tasks", "2")]).await;
-        assert!(Client::connect(&host, Version::Http1).await.send(request(path)).await.is_err());
+        assert_eq!(get(&host, path).await.0, 500);
         let error = host.ended().await.unwrap_err().to_string();
         assert!(error.starts_with(expected), "{error}");
     }

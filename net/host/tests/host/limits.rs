@@ -97,3 +97,55 @@ async fn at_the_limit_of_connections_an_idle_one_makes_room_and_a_busy_one_stays
     drop(chunks);
     assert_eq!(http_body_util::BodyExt::collect(response).await.unwrap().to_bytes(), "alive");
 }
+
+async fn charged(host: &klamm_host::Host) -> u64 {
+    let metrics = get(host, "/metrics").await.1;
+    metrics
+        .lines()
+        .find_map(|line| line.strip_prefix("klamm_http_request_memory_bytes "))
+        .unwrap()
+        .parse()
+        .unwrap()
+}
+
+#[tokio::test]
+async fn bodies_share_one_memory_budget() {
+    let host =
+        start(&[("klamm.max.request.body.size", "1000"), ("klamm.max.request.memory.size", "1500")]).await;
+    let (chunks, body) = channel();
+    chunks.send(vec![b'a'; 900].into()).await.unwrap();
+    let mut client = Client::connect(&host, Version::Http1).await;
+    let first = tokio::spawn(async move { client.ask(post("/echo", body)).await.0 });
+    until(async || charged(&host).await == 900).await;
+
+    for version in VERSIONS {
+        for (size, status) in [(600, 200), (601, 503)] {
+            let (chunks, streamed) = channel();
+            chunks.send(vec![b'a'; size].into()).await.unwrap();
+            drop(chunks);
+            for body in [full(vec![b'a'; size]), streamed] {
+                assert_eq!(Client::connect(&host, version).await.ask(post("/echo", body)).await.0, status);
+                until(async || charged(&host).await == 900).await;
+            }
+        }
+    }
+
+    drop(chunks);
+    assert_eq!(first.await.unwrap(), 200);
+    until(async || charged(&host).await == 0).await;
+}
+
+#[tokio::test]
+async fn an_unread_response_counts_until_its_client_leaves() {
+    let host = start(&[("klamm.max.request.memory.size", "20000000")]).await;
+    let mut client = Client::connect(&host, Version::Http2).await;
+    let unread = client.send(request("/large")).await.unwrap();
+    assert_eq!(unread.status(), 200);
+
+    let (status, text) = get(&host, "/large").await;
+    assert!(status == 503 && text.contains("klamm.max.request.memory.size"), "{status}");
+    assert_eq!(get(&host, "/healthz").await.0, 200);
+
+    drop((unread, client));
+    until(async || get(&host, "/task").await.0 == 200).await;
+}

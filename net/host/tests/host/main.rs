@@ -2,6 +2,7 @@
 
 mod client;
 mod exchanges;
+mod isolation;
 mod life_cycle;
 mod limits;
 mod security;

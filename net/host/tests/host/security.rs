@@ -198,11 +198,32 @@ async fn a_plain_loopback_listener_serves_only_its_own_names() {
     }
 }
 
+#[tokio::test]
+async fn a_foreign_page_does_not_reach_the_service_unless_it_is_allowed() {
+    let host =
+        start(&[("klamm.allowed.origins", "https://ui.example"), ("klamm.allowed.hosts", "proxy.example")])
+            .await;
+    for version in VERSIONS {
+        for (origin, status) in
+            [("http://localhost", 200), ("https://ui.example", 200), ("http://other.example", 403)]
+        {
+            let request = Request::post("/increment").header("host", "localhost").header("origin", origin);
+            let answer = Client::connect(&host, version).await.ask(request.body(full("")).unwrap()).await;
+            assert_eq!(answer.0, status, "{origin}");
+        }
+    }
+
+    let request = Request::get("/increment").header("host", "proxy.example").body(full("")).unwrap();
+    assert_eq!(Client::connect(&host, Version::Http1).await.ask(request).await, (200, "5".into()));
+}
+
 #[test]
 fn security_settings_are_honoured_or_refused() {
     for (key, value) in [
         ("listeners", "https://127.0.0.1:0"),
         ("listeners", "127.0.0.1:8081"),
+        ("klamm.allowed.origins", "ui.example"),
+        ("klamm.allowed.hosts", "*.example"),
         ("listeners", "http://127.0.0.1"),
         ("ssl.client.authentication", "REQUIRED"),
         ("ssl.client.auth", "yes"),

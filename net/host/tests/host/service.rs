@@ -163,6 +163,7 @@ impl Sample {
                 }
                 text = count.to_string();
             }
+            ["large"] => text = "a".repeat(32 << 20),
             ["unready"] => self.is_ready = false,
             ["ignore-stop"] => self.ignores_stop = true,
             ["panic"] => panic!("the service has a bug"),

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_client::admin::{AdminCall, AdminError};
 use klamm_common::security::sasl::LoginError;
 use klamm_service::http::StatusCode;
-use klamm_service::http::header::ORIGIN;
 use klamm_service::{Caller, ClientSpec, Cx, Proof, RequestHead};
 use klamm_wire::ErrorCode;
 
@@ -37,10 +36,6 @@ pub(super) fn authorize(
     head: &RequestHead,
     role: Role,
 ) -> Result<Option<Check>, Error> {
-    // A page of any site can make a browser send a POST without a body, with the credentials that the browser has stored.
-    if role == Role::Admin && head.headers.contains_key(ORIGIN) {
-        return Err(Error::new(StatusCode::FORBIDDEN, "POST requests from web pages are not accepted"));
-    }
     match config.authorization {
         Authorization::None => Ok(None),
         Authorization::Roles => {
