@@ -345,9 +345,12 @@ fn advertised(settings: &Settings, addresses: &[SocketAddr]) -> Option<Listener>
 fn open_store(directory: Option<&Path>, task: usize) -> Result<Box<dyn Store>, Error> {
     #[cfg(feature = "store")]
     if let Some(directory) = directory {
+        // The name is that of the file which earlier versions wrote, so that it is imported.
         let file = directory.join(format!("task-{task}.redb"));
         let store = crate::DiskStore::open(&file);
-        return Ok(Box::new(store.map_err(|error| Error::Failed(format!("{}: {error}", file.display())))?));
+        return Ok(Box::new(store.map_err(|error| {
+            Error::Failed(format!("the store of task {task} in {}: {error}", directory.display()))
+        })?));
     }
     Ok(Box::new(MemoryStore::new()))
 }

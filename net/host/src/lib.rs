@@ -23,6 +23,8 @@
 mod authentication;
 mod body;
 mod budget;
+#[cfg(feature = "store")]
+mod compat;
 mod definitions;
 mod effects;
 mod error;

@@ -14,7 +14,6 @@ mod directory;
 mod error;
 mod queries;
 mod settings;
-mod store;
 mod streams;
 
 pub use config::StreamsConfig;
@@ -30,10 +29,10 @@ pub use streams::KafkaStreams;
 
 /// For a service that runs topologies itself, as `examples/scenarios/embedded.rs` does.
 pub mod embedding {
+    pub use klamm_store::DiskStore;
     pub use klamm_streams_runtime::{Guarantee, QueryId, SharedStore, StreamThread, ThreadConfig};
 
     pub use crate::directory::Identity;
-    pub use crate::store::DiskStore;
 }
 
 /// Writes the log to standard error, for a program that has no `tracing` subscriber of its own.

@@ -4,6 +4,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
 
 use klamm_host::{Host, Tasks};
 use klamm_service::{Cx, MemoryStore, Metrics, Service as _, Store};
+use klamm_store::DiskStore;
 use klamm_streams_core::{Data, Plan, Topology};
 use klamm_streams_runtime::{
     Answer, Query, QueryError, Role, SharedStore, State, StreamService, StreamThread, TaskId,
@@ -16,7 +17,6 @@ use crate::directory::Identity;
 use crate::error::StreamsError;
 use crate::queries::StoreReader;
 use crate::settings::Settings;
-use crate::store::DiskStore;
 
 type Result<T = ()> = std::result::Result<T, StreamsError>;
 

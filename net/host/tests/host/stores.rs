@@ -85,7 +85,53 @@ fn the_store_on_disk_keeps_the_contract() {
 }
 
 #[test]
-fn a_corrupt_file_is_set_aside() {
+fn a_corrupt_store_is_kept_and_starts_empty() {
+    let directory = tempfile::tempdir().unwrap();
+    let (file, files) = (directory.path().join("notes"), directory.path().join("notes.store"));
+    let mut store = DiskStore::open(&file).unwrap();
+    store.put(b"key", b"value").and_then(|()| store.commit()).unwrap();
+    drop(store);
+
+    std::fs::write(files.join("tree/version"), "damaged").unwrap();
+    assert_eq!(DiskStore::open(&file).unwrap().get(b"key"), Ok(None));
+    assert_eq!(std::fs::read(files.join("tree.corrupt-1/version")).unwrap(), b"damaged");
+}
+
+#[cfg(feature = "import-redb")]
+#[test]
+fn the_file_of_an_earlier_version_is_imported_completely_and_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("task-0.redb");
+    let mut entries: BTreeMap<Bytes, Bytes> =
+        (0..1_000).map(|number| (format!("key-{number}").into(), vec![7; number].into())).collect();
+    entries.extend([(Bytes::new(), "empty key".into()), (vec![255; 100_000].into(), "long key".into())]);
+
+    // An import that was interrupted has left an entry, which the earlier version has deleted since.
+    let mut store = DiskStore::open(&file).unwrap();
+    store.put(b"deleted", b"").and_then(|()| store.commit()).unwrap();
+    drop(store);
+
+    let database = redb::Database::create(&file).unwrap();
+    let transaction = database.begin_write().unwrap();
+    let mut table = transaction.open_table(redb::TableDefinition::<&[u8], &[u8]>::new("entries")).unwrap();
+    entries.iter().for_each(|(key, value)| drop(table.insert(&**key, &**value).unwrap()));
+    drop(table);
+    transaction.commit().unwrap();
+    drop(database);
+
+    for key in ["first", "second"] {
+        let mut store = DiskStore::open(&file).unwrap();
+        let found = store.range(&KeyRange::all(), Direction::Forward, usize::MAX).unwrap();
+        assert!(found.into_iter().eq(entries.clone()), "{key}");
+        store.put(key.as_bytes(), b"new").and_then(|()| store.commit()).unwrap();
+        entries.insert(key.into(), "new".into());
+    }
+    assert!(directory.path().join("task-0.redb.imported").exists());
+}
+
+#[cfg(feature = "import-redb")]
+#[test]
+fn a_corrupt_file_of_an_earlier_version_is_set_aside() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("store.redb");
     std::fs::write(&file, vec![7; 10_000]).unwrap();
@@ -101,7 +147,7 @@ async fn a_restart_keeps_committed_state_and_a_second_host_cannot_share_it() {
     assert_eq!(get(&host, "/increment?commit").await.1, "1");
     assert_eq!(get(&host, "/increment").await.1, "2");
     let error = builder(settings(&properties)).start().await.unwrap().ready().await.unwrap_err();
-    assert!(error.to_string().contains("task-0.redb"), "{error}");
+    assert!(error.to_string().contains("the store of task 0"), "{error}");
     host.shutdown().await.unwrap();
     assert_eq!(get(&start(&properties).await, "/increment").await.1, "2");
 }

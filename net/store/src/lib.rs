@@ -1,8 +1,11 @@
-//! The durable store, on the LSM tree of `fjall`.
+//! The durable store of services and stream applications, on the LSM tree of `fjall`. It is internal: use it through `klamm-host`
+//! or `klamm-streams`.
 //!
 //! The threads of an instance have one database, so a task that moves between them keeps its state. Each thread collects its
 //! writes, sorted, and a commit adds them to the tree as new tables in one atomic step. There is no write-ahead log and no
 //! memtable: the changelog is the log, and the tasks keep recent entries in memory themselves.
+
+#![forbid(unsafe_code)]
 
 mod tree;
 
@@ -48,9 +51,19 @@ impl DiskStore {
             }
             opened => opened,
         };
+        Ok(Self::new(directory, cache_bytes, tree?))
+    }
+
+    /// As [`DiskStore::open`], but a corrupt database is an error, and stays as it is.
+    #[doc(hidden)]
+    pub fn open_intact(directory: &Path, cache_bytes: u64) -> Result<Self> {
+        Ok(Self::new(directory, cache_bytes, Tree::open(directory, cache_bytes)?))
+    }
+
+    fn new(directory: &Path, cache_bytes: u64, tree: Tree) -> Self {
         let shared =
-            Shared { directory: directory.into(), cache_bytes, current: RwLock::new((0, Some(tree?))) };
-        Ok(Self { shared: Arc::new(shared), resets: 0, writes: BTreeMap::new() })
+            Shared { directory: directory.into(), cache_bytes, current: RwLock::new((0, Some(tree))) };
+        Self { shared: Arc::new(shared), resets: 0, writes: BTreeMap::new() }
     }
 
     /// The store for another thread.
