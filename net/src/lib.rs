@@ -32,6 +32,8 @@ pub mod pump;
 mod recent_events;
 mod replies;
 pub mod server;
+#[doc(hidden)]
+pub mod services;
 mod state_log;
 pub mod tls;
 pub mod tokens;

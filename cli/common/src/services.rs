@@ -3,12 +3,13 @@
 use std::pin::Pin;
 use std::sync::OnceLock;
 
+use klamm_net_client::service_health::ServiceHealth;
 use klamm_wire::Str;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 /// Why a service does not start, or has failed.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
-/// Completes when a service is ready.
+/// Completes when a service has [started](Started).
 pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>;
 
 static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
@@ -66,7 +67,7 @@ impl Place {
     }
 }
 
-/// A service that is ready.
+/// A service that is ready, or that has failed and restarts by itself.
 #[non_exhaustive]
 pub struct Started {
     #[doc(hidden)]
@@ -74,6 +75,9 @@ pub struct Started {
     /// Dropping it starts the shutdown.
     #[doc(hidden)]
     pub stop: oneshot::Sender<()>,
+    /// `None` for a service that does not restart by itself.
+    #[doc(hidden)]
+    pub health: Option<watch::Receiver<ServiceHealth>>,
     #[doc(hidden)]
     pub ended: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>,
 }
@@ -85,6 +89,6 @@ impl Started {
         F: Future<Output = Result<(), Error>> + Send + 'static,
     {
         let (stop, stopped) = oneshot::channel();
-        Self { url, stop, ended: Box::pin(run(stopped)) }
+        Self { url, stop, health: None, ended: Box::pin(run(stopped)) }
     }
 }

@@ -20,7 +20,7 @@ use klamm_cli_common::secrets::check_swallowed;
 pub use klamm_cli_common::settings::failure as settings_failure;
 use klamm_cli_common::stopping::StopRequest;
 use klamm_common::properties::Property;
-use klamm_host::{Builder, Cluster, Host, Listener, Settings};
+use klamm_host::{Builder, Cluster, Host, Listener, Restart, Settings};
 use klamm_net_client::config;
 use klamm_net_client::config::java_options::{self, Features};
 use klamm_net_client::java::Options;
@@ -135,9 +135,9 @@ impl ServeOptions {
 /// Starts a host.
 pub type StartHost = Pin<Box<dyn Future<Output = Result<Host, klamm_host::Error>>>>;
 
-/// A builder for [`ServeOptions::run`].
+/// A builder for [`ServeOptions::run`]. The service is restarted after a panic; if it halts, the process ends.
 pub fn host<S: Service>(builder: Builder<S>) -> StartHost {
-    Box::pin(builder.start())
+    Box::pin(crate::supervised(builder, Restart::AfterBug).start())
 }
 
 async fn supervise(

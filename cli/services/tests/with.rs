@@ -30,6 +30,15 @@ const SERVICES: &[Entry] = &[
     }),
 ];
 
+/// The table of a process whose arguments name `broken`.
+const WITH_BROKEN: &[Entry] = &[
+    Entry::new("writer", 0, |place| start(&place, Host::builder(place.name, settings(&place), Writer::new))),
+    Entry::new("broken", 0, |place| {
+        let create = |_: &mut Cx<'_, ()>| -> Writer { panic!("its stored state is invalid") };
+        start(&place, Host::builder(place.name, settings(&place), create))
+    }),
+];
+
 /// Writes a record for each request, with the caller's credentials if there are any, and responds with its offset. On `Stop` it
 /// writes one more, so it can only halt while the broker runs.
 #[derive(Clone, Debug)]
@@ -112,7 +121,7 @@ fn serve() {
     }
 
     let Ok(arguments) = std::env::var(ARGUMENTS) else { return };
-    register(SERVICES);
+    register(if arguments.contains("broken") { WITH_BROKEN } else { SERVICES });
     let Arguments { global, serve } =
         Arguments::parse_from(["serve"].into_iter().chain(arguments.split(' ')));
     let Err(failure) = serve.run(&Context::new(&global)) else { return };
@@ -196,8 +205,27 @@ fn services_start_after_the_broker_and_stop_before_it() {
     let url = process.line("http://localhost:");
     assert_eq!(get(&url, "/", ""), (200, "4".into()));
     get(&url, "/fail", "");
-    let (code, errors) = process.wait();
-    assert!(code == 1 && errors.contains("the service writer has failed: it was asked to fail"), "{errors}");
+    assert_eq!(get(&url, "/", ""), (200, "5".into()), "a service that halts is restarted");
+    let (code, errors) = process.terminate();
+    assert_eq!(code, 0, "{errors}");
+}
+
+#[test]
+fn a_service_that_fails_at_every_start_leaves_the_broker_ready_and_is_reported() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut process = Process::start(directory.path(), "--listen 127.0.0.1:0 --with writer,broken -o json");
+    let panel = process.panel();
+    let http = format!("http://{}", panel["http"].as_str().unwrap());
+
+    assert_eq!(get(panel["services"]["writer"].as_str().unwrap(), "/", ""), (200, "0".into()));
+    assert_eq!(get(panel["services"]["broken"].as_str().unwrap(), "/readyz", "").0, 503);
+    assert_eq!(get(&http, "/readyz", ""), (200, "ready, but the service broken is down\n".into()));
+    assert_eq!(get(&http, "/healthz", ""), (200, "ok, but the service broken is down\n".into()));
+
+    let metrics = get(&http, "/metrics", "").1;
+    for line in [r#"klamm_service_up{service="broken"} 0"#, r#"klamm_service_up{service="writer"} 1"#] {
+        assert!(metrics.contains(line), "{line}");
+    }
 }
 
 #[test]

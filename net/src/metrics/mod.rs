@@ -11,6 +11,7 @@ pub(crate) mod meters;
 mod own;
 mod process;
 mod recent;
+mod services;
 mod strimzi;
 mod text;
 mod watched;
@@ -136,5 +137,6 @@ fn write(
     own::write(&mut text, &reading);
     own::write_throttling(&mut text, &reading);
     own::write_judgements(&mut text, &commits, now_ms);
+    services::write(&mut text);
     text.into_string()
 }

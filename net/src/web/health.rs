@@ -11,10 +11,28 @@ pub(super) async fn ready<P: Platform>(window: Window<P>) -> (StatusCode, String
         Some(readiness) => readiness,
         None => Err("the request thread does not respond".to_owned()),
     };
-    match readiness {
-        Ok(true) => (StatusCode::OK, "ready\n".to_owned()),
-        // The broker still serves its partitions. A failed probe would take every node out of service at once.
-        Ok(false) => (StatusCode::OK, "ready, but no active controller is reachable\n".to_owned()),
-        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
+    let has_controller = match readiness {
+        Ok(has_controller) => has_controller,
+        Err(reason) => return (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
+    };
+
+    // The broker still serves its partitions. A failed probe would take every node out of service at once.
+    let mut caveats = crate::services::outages();
+    if !has_controller {
+        caveats.insert(0, "no active controller is reachable".to_owned());
+    }
+    (StatusCode::OK, with_caveats("ready", &caveats))
+}
+
+/// The process is alive. It restarts a failed service by itself.
+pub(super) async fn alive() -> String {
+    with_caveats("ok", &crate::services::outages())
+}
+
+fn with_caveats(state: &str, caveats: &[String]) -> String {
+    if caveats.is_empty() {
+        format!("{state}\n")
+    } else {
+        format!("{state}, but {}\n", caveats.join(", and "))
     }
 }

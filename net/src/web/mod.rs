@@ -170,7 +170,7 @@ pub async fn serve_console(
 fn probes<P: Platform>(window: &Window<P>) -> Router {
     let ready = window.clone();
     Router::new()
-        .route("/healthz", get(async || "ok\n"))
+        .route("/healthz", get(health::alive))
         .route("/readyz", get(move || health::ready(ready.clone())))
 }
 

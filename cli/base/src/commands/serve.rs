@@ -394,7 +394,6 @@ async fn serve(
         tokio::select! {
             ended = server.ended() => return outcome(ended, &log_dirs),
             () = health.answer(&server) => {}
-            () = services.ended() => {}
             () = signals.next() => {}
         }
     }

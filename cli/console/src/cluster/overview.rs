@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use klamm_cli_base::exit::Failure;
 use klamm_cli_base::health::quorum_warnings;
+use klamm_cli_base::render::counted;
 use klamm_client::admin::ClusterDescription;
 use klamm_core::security::acl::Operation;
 use maud::{Markup, html};
@@ -27,11 +28,14 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let quorum = described.ok().flatten();
     let mut problems = problems(&sampled.now, unavailable(&cluster, &sampled.now));
     problems.extend(quorum.iter().flat_map(quorum_warnings));
+    let (outages, restarts) = service_failures();
+    problems.extend(outages);
     if !has_controller {
         problems.insert(0, NO_CONTROLLER.to_owned());
     }
     let body = html! {
         @if !problems.is_empty() { (ui::notice(Tone::Bad, &html! { (problems.join(" ")) })) }
+        @if !restarts.is_empty() { (ui::note(&restarts.join(" "))) }
         (figures(&cluster, &sampled.now, quorum.as_ref().map(|quorum| quorum.leader)))
         @if !visit.may(Right::on_cluster(Operation::Describe)) {
             (ui::note("This page covers only the topics that you may describe. Disks and the quorum require Describe on the cluster."))
@@ -48,6 +52,22 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         if problems.is_empty() { (Tone::Good, "healthy") } else { (Tone::Bad, "needs attention") };
     let id = html! { span.quiet.optional { "Cluster id " code { (ui::name(&cluster.cluster_id)) } } };
     Ok(Page::new("Cluster", body).badge(tone, verdict).actions(id))
+}
+
+/// Sentences about the services of this process: those that are down, and those that have recovered.
+fn service_failures() -> (Vec<String>, Vec<String>) {
+    let (mut outages, mut restarts) = (Vec::new(), Vec::new());
+    for (name, health) in klamm_net::services::all() {
+        if health.is_down {
+            outages.push(format!("The service {name} is down; the log has the cause."));
+        } else if health.failures > 0 {
+            restarts.push(format!(
+                "The service {name} was restarted after {}.",
+                counted(health.failures, "failure")
+            ));
+        }
+    }
+    (outages, restarts)
 }
 
 /// Brokers that are fenced. Kafka before 4.0 does not list those, but they still have replicas.

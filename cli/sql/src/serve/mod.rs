@@ -4,11 +4,14 @@ mod config;
 mod kafka;
 mod state;
 
+use std::sync::{Arc, Mutex, PoisonError};
+
 use klamm_cli_common::context::Context;
 use klamm_cli_common::exit::{Exit, Failure, Outcome};
 use klamm_cli_common::services::{Place, Starting};
 use klamm_cli_hosting::serve::{self, Product, ServeOptions};
 use klamm_host::{Builder, Host, Settings};
+use klamm_service::Cx;
 use klamm_sql_server::{Config, Connect, Server};
 use klamm_streams::embedding::SharedStore;
 
@@ -51,8 +54,20 @@ pub fn start(place: Place) -> Starting {
     }
 }
 
-fn builder(settings: Settings, mut config: Config, directory: StateDirectory) -> Builder<Server> {
-    config.thread.shared_store = Some(SharedStore::new(directory.process_id()));
-    Host::builder("sql", settings, move |cx| Server::new(cx, config.clone()))
+fn builder(settings: Settings, config: Config, directory: StateDirectory) -> Builder<Server> {
+    let process_id = directory.process_id().to_owned();
+    let shared = Arc::new(Mutex::new(SharedStore::new(&*process_id)));
+    let renewed = shared.clone();
+    let create = move |cx: &mut Cx<'_, _>| {
+        let mut config = config.clone();
+        config.thread.shared_store = Some(shared.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        Server::new(cx, config)
+    };
+
+    // A thread that has failed still holds the locks of its stream tasks.
+    let release_locks =
+        move || *renewed.lock().unwrap_or_else(PoisonError::into_inner) = SharedStore::new(&*process_id);
+    Host::builder("sql", settings, create)
         .stores(move |_| Ok(directory.store()))
+        .before_restart(release_locks)
 }

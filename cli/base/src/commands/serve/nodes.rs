@@ -94,10 +94,7 @@ pub(super) async fn serve(config: ClusterConfig, mut services: Services, context
     if services.start(cluster.members.iter().map(|member| member.address), &mut signals).await {
         panel::cluster(&config, &cluster, &services.urls(), context);
         supervisor::notify("READY=1");
-        tokio::select! {
-            () = services.ended() => {}
-            () = signals.next() => {}
-        }
+        signals.next().await;
     }
     stop(cluster, services, &mut signals).await
 }

@@ -1,23 +1,49 @@
 //! `klamm serve --with`: services in the broker's process. They start after the broker is ready, and stop before it.
+//!
+//! **Invariant:** once a service has started, nothing that it does stops the broker. Its host restarts it.
 
-use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::task::Poll;
 
 use klamm_cli_common::services::registered;
 pub use klamm_cli_common::services::{Entry, Error, Place, Started, Starting, register};
 use klamm_core::config::{Config, SecurityProtocol};
+use klamm_net::services::ServiceHealth;
 use klamm_wire::Str;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
 
 use super::signals::Signals;
 use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
 
+/// A service that has started.
+struct Running {
+    name: &'static str,
+    url: String,
+    /// Dropping it starts the shutdown.
+    stop: oneshot::Sender<()>,
+    ended: JoinHandle<Result<(), Error>>,
+}
+
+impl Running {
+    fn watch(name: &'static str, started: Started) -> Self {
+        let Started { url, stop, health, ended, .. } = started;
+        let (alive, until_ended) = watch::channel(ServiceHealth::default());
+        klamm_net::services::add(name, health.unwrap_or(until_ended));
+
+        let ended = tokio::spawn(async move {
+            let _alive = alive;
+            ended.await.inspect_err(|error| tracing::error!(service = name, %error, "the service has ended"))
+        });
+        Self { name, url, stop, ended }
+    }
+}
+
 /// The services of one `klamm serve`.
 pub(super) struct Services {
     /// With host and port, in the order of the table.
     chosen: Vec<(&'static Entry, String, u16)>,
-    running: Vec<(&'static str, Started)>,
+    running: Vec<Running>,
     /// The first failure.
     outcome: Outcome,
 }
@@ -104,7 +130,7 @@ impl Services {
         let outcome = match started {
             Ok(started) => {
                 let announced = console::announce(name, &started.url);
-                self.running.push((name, started));
+                self.running.push(Running::watch(name, started));
                 announced
             }
             Err(error) => Err(Failure::new(Exit::Failure, format!("cannot start the service {name}"), error)
@@ -117,26 +143,15 @@ impl Services {
 
     /// The names and URLs of the running services.
     pub(super) fn urls(&self) -> Vec<(&'static str, String)> {
-        self.running.iter().map(|(name, started)| (*name, started.url.clone())).collect()
-    }
-
-    /// Waits until a service ends by itself, which is a failure. Cancellation-safe.
-    pub(super) async fn ended(&mut self) {
-        let (index, result) = poll_fn(|cx| {
-            let polled = self.running.iter_mut().map(|(_, started)| started.ended.as_mut().poll(cx));
-            let mut polled = polled.enumerate().map(|(index, poll)| poll.map(|result| (index, result)));
-            polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
-        })
-        .await;
-        let (name, _) = self.running.remove(index);
-        self.outcome = Err(failed(name, &result.err().unwrap_or_else(|| "it has stopped by itself".into())));
+        self.running.iter().map(|running| (running.name, running.url.clone())).collect()
     }
 
     /// Stops the services, the last one first. Returns the first failure since their start.
     pub(super) async fn stop(mut self) -> Outcome {
-        while let Some((name, Started { stop, ended, .. })) = self.running.pop() {
+        while let Some(Running { name, stop, ended, .. }) = self.running.pop() {
             drop(stop);
-            let stopped = ended.await.map_err(|error| failed(name, &error));
+            let stopped =
+                ended.await.unwrap_or_else(|error| Err(error.into())).map_err(|error| failed(name, &error));
             self.outcome = self.outcome.and(stopped);
         }
         self.outcome

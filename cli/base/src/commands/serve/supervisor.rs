@@ -67,7 +67,11 @@ impl HealthSocket {
                 continue;
             };
             let readiness = server.readiness(TokioPlatform::current()).await;
-            let text = readiness.map_or_else(|reason| format!("not ready: {reason}"), |()| READY.to_owned());
+            let text = match (readiness, klamm_net::services::outages()) {
+                (Err(reason), _) => format!("not ready: {reason}"),
+                (Ok(()), outages) if outages.is_empty() => READY.to_owned(),
+                (Ok(()), outages) => format!("{READY}, but {}", outages.join(", and ")),
+            };
             if stream.writable().await.is_ok() {
                 // The check may have given up.
                 let _ = stream.try_write(text.as_bytes());
@@ -98,8 +102,8 @@ pub(super) fn check_health() -> Outcome {
         stream.read_to_string(&mut text).map(|_| text)
     };
     match ask() {
-        Ok(text) if text == READY => {
-            print_line(READY);
+        Ok(text) if text.starts_with(READY) => {
+            print_line(&text);
             Ok(())
         }
         Ok(text) if !text.is_empty() => Err(failed(text)),
