@@ -79,7 +79,10 @@ fn each_service_survives_a_panic_and_a_producer_sees_no_error() {
         until(|| node.get("/").text().contains(&restarted));
         until(|| service.get(path).status == 200);
         let metrics = node.get("/metrics").text();
-        assert!(metrics.contains(&format!("klamm_service_failures_total{{service=\"{name}\"}} 1\n")), "{name}");
+        assert!(
+            metrics.contains(&format!("klamm_service_failures_total{{service=\"{name}\"}} 1\n")),
+            "{name}"
+        );
         assert!(metrics.contains(&format!("klamm_service_up{{service=\"{name}\"}} 1\n")), "{name}");
     }
     assert_eq!(node.get("/readyz").text(), "ready\n");

@@ -44,9 +44,15 @@ pub(crate) fn configure(lines: &str) -> TempDir {
 
 impl Broker {
     pub(crate) fn start(lines: &str) -> Self {
+        Self::start_with(lines, &[], &[])
+    }
+
+    /// With further arguments of `serve`, and environment variables.
+    pub(crate) fn start_with(lines: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Self {
         let directory = configure(lines);
         let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
         command.args(["serve", "--config", "server.properties", "-o", "json"]).current_dir(directory.path());
+        command.args(arguments).envs(variables.iter().copied());
         let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("it runs");
         let mut line = String::new();
         BufReader::new(process.stdout.as_mut().expect("piped")).read_line(&mut line).expect("it is ready");
