@@ -7,20 +7,20 @@ use std::pin::Pin;
 use std::str::FromStr;
 
 use clap::Args;
-use klamm_cli_base::client_properties::ClientProperties;
-use klamm_cli_base::commands::serve::environment;
-use klamm_cli_base::connection::ClusterOptions;
-use klamm_cli_base::context::Context;
-use klamm_cli_base::exit::{Exit, Failure, Outcome};
-use klamm_cli_base::jaas::JaasFile;
-use klamm_cli_base::logging::say;
-use klamm_cli_base::properties::Properties;
-use klamm_cli_base::render::{print_json, print_line};
-use klamm_cli_base::secrets::check_swallowed;
-pub use klamm_cli_base::settings::failure as settings_failure;
-use klamm_cli_base::stopping::StopRequest;
+use klamm_cli_common::client_properties::ClientProperties;
+use klamm_cli_common::connection::ClusterOptions;
+use klamm_cli_common::context::Context;
+use klamm_cli_common::environment;
+use klamm_cli_common::exit::{Exit, Failure, Outcome};
+use klamm_cli_common::jaas::JaasFile;
+use klamm_cli_common::logging::say;
+use klamm_cli_common::properties::Properties;
+use klamm_cli_common::render::{print_json, print_line};
+use klamm_cli_common::secrets::check_swallowed;
+pub use klamm_cli_common::settings::failure as settings_failure;
+use klamm_cli_common::stopping::StopRequest;
 use klamm_common::properties::Property;
-use klamm_host::{Builder, Cluster, Host, Listener, Settings};
+use klamm_host::{Builder, Cluster, Host, Listener, Restart, Settings};
 use klamm_net_client::config;
 use klamm_net_client::config::java_options::{self, Features};
 use klamm_net_client::java::Options;
@@ -135,9 +135,9 @@ impl ServeOptions {
 /// Starts a host.
 pub type StartHost = Pin<Box<dyn Future<Output = Result<Host, klamm_host::Error>>>>;
 
-/// A builder for [`ServeOptions::run`].
+/// A builder for [`ServeOptions::run`]. The service is restarted after a panic; if it halts, the process ends.
 pub fn host<S: Service>(builder: Builder<S>) -> StartHost {
-    Box::pin(builder.start())
+    Box::pin(crate::supervised(builder, Restart::AfterBug).start())
 }
 
 async fn supervise(

@@ -22,11 +22,16 @@
 
 mod authentication;
 mod body;
+mod budget;
+#[cfg(feature = "store")]
+mod compat;
 mod definitions;
+mod effects;
 mod error;
 mod exchanges;
 mod host;
 mod kafka;
+mod machine;
 mod outgoing;
 mod passwords;
 mod properties;
@@ -34,6 +39,7 @@ mod server;
 mod settings;
 #[cfg(feature = "store")]
 mod store;
+mod supervisor;
 mod task;
 
 pub use error::Error;
@@ -42,6 +48,7 @@ pub use kafka::Cluster;
 pub use settings::{Authentication, Limits, Listener, Settings};
 #[cfg(feature = "store")]
 pub use store::DiskStore;
+pub use supervisor::Restart;
 
 /// Locks a mutex whose data stays valid if a holder panics.
 fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {

@@ -1,77 +1,41 @@
 //! `klamm serve --with`: services in the broker's process. They start after the broker is ready, and stop before it.
+//!
+//! **Invariant:** once a service has started, nothing that it does stops the broker. Its host restarts it.
 
-use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::Pin;
-use std::sync::OnceLock;
-use std::task::Poll;
 
+use klamm_cli_common::services::registered;
+pub use klamm_cli_common::services::{Entry, Error, Place, Started, Starting, register};
 use klamm_core::config::{Config, SecurityProtocol};
+use klamm_net::services::ServiceHealth;
 use klamm_wire::Str;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
 
 use super::signals::Signals;
 use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
 
-/// Why a service does not start, or has failed.
-pub type Error = Box<dyn std::error::Error + Send + Sync>;
-/// Completes when a service is ready.
-pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>;
-
-static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
-
-/// Declares the services of this binary, before any command runs. Later calls have no effect.
-pub fn register(entries: &'static [Entry]) {
-    COMPILED_IN.get_or_init(|| entries);
-}
-
-/// A service that `--with` can name.
-#[derive(Debug)]
-pub struct Entry {
+/// A service that has started.
+struct Running {
     name: &'static str,
-    default_port: u16,
-    start: fn(Place) -> Starting,
-}
-
-impl Entry {
-    /// A service that listens on this port of the loopback interface, unless `--with` gives an address.
-    pub const fn new(name: &'static str, default_port: u16, start: fn(Place) -> Starting) -> Self {
-        Self { name, default_port, start }
-    }
-}
-
-/// Where a service runs.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Place {
-    /// The name of the service.
-    pub name: &'static str,
-    /// The host to listen on.
-    pub host: String,
-    /// The port to listen on.
-    pub port: u16,
-    /// The brokers of this process, which use PLAINTEXT.
-    pub brokers: Vec<(Str, u16)>,
-    /// The names and URLs of the services that come before it. The registry is ready; the others may still be starting.
-    pub services: Vec<(&'static str, String)>,
-}
-
-/// A service that is ready.
-pub struct Started {
     url: String,
+    /// Dropping it starts the shutdown.
     stop: oneshot::Sender<()>,
-    ended: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>,
+    ended: JoinHandle<Result<(), Error>>,
 }
 
-impl Started {
-    /// The future of `run` completes when the service has ended. It shuts the service down when its argument completes.
-    pub fn new<F>(url: String, run: impl FnOnce(oneshot::Receiver<()>) -> F) -> Self
-    where
-        F: Future<Output = Result<(), Error>> + Send + 'static,
-    {
-        let (stop, stopped) = oneshot::channel();
-        Self { url, stop, ended: Box::pin(run(stopped)) }
+impl Running {
+    fn watch(name: &'static str, started: Started) -> Self {
+        let Started { url, stop, health, ended, .. } = started;
+        let (alive, until_ended) = watch::channel(ServiceHealth::default());
+        klamm_net::services::add(name, health.unwrap_or(until_ended));
+
+        let ended = tokio::spawn(async move {
+            let _alive = alive;
+            ended.await.inspect_err(|error| tracing::error!(service = name, %error, "the service has ended"))
+        });
+        Self { name, url, stop, ended }
     }
 }
 
@@ -79,7 +43,7 @@ impl Started {
 pub(super) struct Services {
     /// With host and port, in the order of the table.
     chosen: Vec<(&'static Entry, String, u16)>,
-    running: Vec<(&'static str, Started)>,
+    running: Vec<Running>,
     /// The first failure.
     outcome: Outcome,
 }
@@ -87,7 +51,7 @@ pub(super) struct Services {
 impl Services {
     /// Reads the values of `--with`.
     pub(super) fn choose(with: &[String], node: &Config) -> Result<Self, Failure> {
-        let table = COMPILED_IN.get().copied().unwrap_or_default();
+        let table = registered().unwrap_or_default();
         let refuse = |why: String, next: &str| Failure::new(Exit::Usage, "cannot use --with", why).next(next);
         let mut addresses: Vec<Option<(String, u16)>> = vec![None; table.len()];
         let mut wants_all = false;
@@ -142,8 +106,9 @@ impl Services {
         for batch in batches {
             let (mut services, mut starting) = (self.urls(), Vec::new());
             for (entry, host, port) in batch {
-                let (name, port, brokers) = (entry.name, *port, brokers.clone());
-                let place = Place { name, host: host.clone(), port, brokers, services: services.clone() };
+                let (name, port) = (entry.name, *port);
+                let mut place = Place::new(name, host.clone(), port);
+                (place.brokers, place.services) = (brokers.clone(), services.clone());
                 starting.push((name, tokio::spawn((entry.start)(place))));
                 services.extend(predicted_url(host, port).map(|url| (name, url)));
             }
@@ -165,7 +130,7 @@ impl Services {
         let outcome = match started {
             Ok(started) => {
                 let announced = console::announce(name, &started.url);
-                self.running.push((name, started));
+                self.running.push(Running::watch(name, started));
                 announced
             }
             Err(error) => Err(Failure::new(Exit::Failure, format!("cannot start the service {name}"), error)
@@ -178,26 +143,15 @@ impl Services {
 
     /// The names and URLs of the running services.
     pub(super) fn urls(&self) -> Vec<(&'static str, String)> {
-        self.running.iter().map(|(name, started)| (*name, started.url.clone())).collect()
-    }
-
-    /// Waits until a service ends by itself, which is a failure. Cancellation-safe.
-    pub(super) async fn ended(&mut self) {
-        let (index, result) = poll_fn(|cx| {
-            let polled = self.running.iter_mut().map(|(_, started)| started.ended.as_mut().poll(cx));
-            let mut polled = polled.enumerate().map(|(index, poll)| poll.map(|result| (index, result)));
-            polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
-        })
-        .await;
-        let (name, _) = self.running.remove(index);
-        self.outcome = Err(failed(name, &result.err().unwrap_or_else(|| "it has stopped by itself".into())));
+        self.running.iter().map(|running| (running.name, running.url.clone())).collect()
     }
 
     /// Stops the services, the last one first. Returns the first failure since their start.
     pub(super) async fn stop(mut self) -> Outcome {
-        while let Some((name, Started { stop, ended, .. })) = self.running.pop() {
+        while let Some(Running { name, stop, ended, .. }) = self.running.pop() {
             drop(stop);
-            let stopped = ended.await.map_err(|error| failed(name, &error));
+            let stopped =
+                ended.await.unwrap_or_else(|error| Err(error.into())).map_err(|error| failed(name, &error));
             self.outcome = self.outcome.and(stopped);
         }
         self.outcome
@@ -235,7 +189,7 @@ fn unknown(name: &str, table: &[Entry]) -> String {
 }
 
 fn next_step(table: &[Entry]) -> &'static str {
-    match (COMPILED_IN.get(), table) {
+    match (registered(), table) {
         (None, _) => "build it with the Cargo feature `services`",
         (_, []) => "remove the option",
         _ => "name one of these, or all",
