@@ -95,6 +95,7 @@
 
 mod client;
 mod collector;
+pub mod config;
 mod cx;
 mod definition;
 mod edge;

@@ -1,9 +1,5 @@
 //! The settings of the REST proxy, under the names of Confluent's `kafka-rest.properties`.
 
-use std::fmt::Display;
-use std::num::NonZero;
-use std::str::FromStr;
-
 use klamm_cli_base::exit::Failure;
 use klamm_cli_base::logging::say;
 use klamm_common::security::sasl::Mechanism;
@@ -11,6 +7,7 @@ use klamm_host::{Cluster, Settings};
 use klamm_net_client::config::ClientProperties;
 use klamm_rest::{Config, KafkaIdentity};
 use klamm_schema_client::Settings as RegistrySettings;
+use klamm_service::config::Typed as _;
 
 use crate::serve::{Configuration, invalid, settings_failure};
 
@@ -52,45 +49,12 @@ fn read_own(from: &mut Configuration, config: &mut Config) -> Result<(), Failure
             return Err(invalid(key, "it is not supported; restrict callers with Kafka's ACLs"));
         }
     }
-    config.has_v2 = from.take_parsed("api.v2.enable")?.unwrap_or(true);
-    config.has_v3 = from.take_parsed("api.v3.enable")?.unwrap_or(true);
+    config.take_from(from.values()).map_err(|error| invalid(&error.key, error.message))?;
     if let Some(topic) = from.values().remove(OWNERS_TOPIC) {
         config.owners_topic = (!topic.is_empty()).then(|| topic.into());
     }
-    config.poll_timeout_ms =
-        from.take_parsed("consumer.request.timeout.ms")?.unwrap_or(config.poll_timeout_ms);
-    config.join_timeout_ms =
-        from.take_parsed("klamm.rest.consumer.join.timeout.ms")?.unwrap_or(config.join_timeout_ms);
-    for (key, target) in [
-        ("consumer.instance.timeout.ms", &mut config.instance_timeout_ms),
-        ("klamm.rest.client.idle.timeout.ms", &mut config.session_idle_ms),
-        ("klamm.rest.client.max.age.ms", &mut config.session_age_ms),
-        ("klamm.rest.api.timeout.ms", &mut config.api_timeout_ms),
-    ] {
-        positive::<NonZero<u32>, _>(from, key, target)?;
-    }
-    for (key, target) in [
-        ("consumer.max.poll.records", &mut config.poll_records_max),
-        ("consumer.request.max.bytes", &mut config.poll_bytes_max),
-        ("klamm.rest.max.consumer.instances", &mut config.instances_max),
-        ("klamm.rest.max.clients", &mut config.sessions_max),
-        ("klamm.rest.max.buffered.bytes", &mut config.buffered_bytes_max),
-    ] {
-        positive::<NonZero<usize>, _>(from, key, target)?;
-    }
     if config.poll_timeout_ms > config.instance_timeout_ms {
         return Err(invalid("consumer.request.timeout.ms", "it exceeds consumer.instance.timeout.ms"));
-    }
-    Ok(())
-}
-
-fn positive<N: FromStr<Err: Display> + Into<T>, T>(
-    from: &mut Configuration,
-    key: &str,
-    target: &mut T,
-) -> Result<(), Failure> {
-    if let Some(number) = from.take_parsed::<N>(key)? {
-        *target = number.into();
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The settings of the balancer, under Cruise Control's keys. Each field names its property.
+//! The settings of the balancer, under Cruise Control's keys.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use klamm_common::security::sasl::Mechanism;
 use klamm_java::Regex;
+use klamm_service::config::{Format, Typed};
 use klamm_wire::Str;
 
 use crate::flaw::Flaw;
@@ -26,74 +27,130 @@ pub enum Authorization {
     Kafka(Mechanism),
 }
 
-/// The settings of a [`Balancer`](crate::Balancer) or an [`Engine`](crate::Engine).
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Config {
-    /// `klamm.balancer.topic`.
-    pub topic: Str,
-    /// `klamm.balancer.authorization`.
-    pub authorization: Authorization,
-    /// `webserver.api.urlprefix`, without a slash at its end.
-    pub url_prefix: String,
-    /// `default.goals`.
-    pub goals: Vec<Goal>,
-    /// `hard.goals`: a request's own goals must contain these, unless it has `skip_hard_goal_check`.
-    pub required_goals: Vec<Goal>,
-    /// The limits and tolerances of the goals.
-    pub thresholds: Thresholds,
-    /// The content of `capacity.config.file`.
-    pub capacities: Capacities,
-    /// `topics.excluded.from.partition.movement`.
-    pub excluded_topics: Option<Regex>,
-    /// The limits of a plan whose request has none.
-    pub limits: Limits,
-    /// `default.replica.movement.strategies`.
-    pub strategies: Vec<Strategy>,
-    /// `metric.sampling.interval.ms`.
-    pub sampling_interval_ms: u32,
-    /// Whether sampling begins at the start. Otherwise it begins with the first request.
-    pub samples_from_start: bool,
-    /// `execution.progress.check.interval.ms`: the longest time between two looks at the running moves.
-    pub progress_interval_ms: u32,
-    /// `webserver.request.maxBlockTimeMs`: a request that takes longer is answered with 202.
-    pub block_time_ms: u32,
-    /// `max.active.user.tasks`.
-    pub active_tasks_max: u32,
-    /// `klamm.balancer.lease.ms`: another instance takes over a plan after this time without a record of its executor.
-    pub lease_ms: u32,
-    /// `klamm.balancer.stall.timeout.ms`: a move fails after waiting this long for a broker or a leader.
-    pub stall_timeout_ms: u32,
-    /// `admin.client.request.timeout.ms`.
-    pub timeout_ms: u32,
-    /// The settings of self-healing.
-    pub healing: SelfHealing,
-    /// An injected bug.
-    pub flaw: Option<Flaw>,
+klamm_service::settings! {
+    /// The settings of a [`Balancer`](crate::Balancer) or an [`Engine`](crate::Engine).
+    #[derive(Clone, Debug)]
+    #[non_exhaustive]
+    pub struct Config {
+        /// The topic with the plans and their progress.
+        "klamm.balancer.topic" => pub topic: Str = "__klamm_balancer", Format::with(topic_name);
+        /// The start of all paths, without a slash at its end.
+        "webserver.api.urlprefix" => pub url_prefix: String = "/kafkacruisecontrol", Format::with(url_prefix);
+        /// A request's own goals must contain these, unless it has `skip_hard_goal_check`.
+        "hard.goals" => pub required_goals: Vec<Goal> = { hard(Goal::BETWEEN_BROKERS) }, Format::with(Goal::parse_list);
+        /// The order of the moves.
+        "default.replica.movement.strategies" => pub strategies: Vec<Strategy>, Format::with(Strategy::parse_list);
+        /// The topics whose replicas stay where they are.
+        "topics.excluded.from.partition.movement" => pub excluded_topics: Option<Regex>, Format::with(pattern).optional();
+        /// The requests that may be in progress.
+        "max.active.user.tasks" => pub active_tasks_max: u32 = 25, whole(1);
+        /// The time between two samples of the load.
+        "metric.sampling.interval.ms" => pub sampling_interval_ms: u32 = 120_000, whole(100);
+        /// The longest time between two looks at the running moves.
+        "execution.progress.check.interval.ms" => pub progress_interval_ms: u32 = 10_000, whole(50);
+        /// A request that takes longer is answered with 202.
+        "webserver.request.maxBlockTimeMs" => pub block_time_ms: u32 = 10_000, whole(0);
+        /// The time for an admin call.
+        "admin.client.request.timeout.ms" => pub timeout_ms: u32 = 30_000, whole(1_000);
+        /// Another instance takes over a plan after this time without a record of its executor.
+        "klamm.balancer.lease.ms" => pub lease_ms: u32 = 15_000, whole(1_000);
+        /// A move fails after waiting this long for a broker or a leader.
+        "klamm.balancer.stall.timeout.ms" => pub stall_timeout_ms: u32 = 300_000, whole(1_000);
+    }
+    other {
+        /// `default.goals`.
+        pub goals: Vec<Goal> = Presets::defaults().goals;
+        /// `klamm.balancer.authorization`.
+        pub authorization: Authorization = Authorization::None;
+        /// The limits and tolerances of the goals.
+        pub thresholds: Thresholds = Thresholds::default();
+        /// The content of `capacity.config.file`.
+        pub capacities: Capacities = Capacities::default();
+        /// The limits of a plan whose request has none.
+        pub limits: Limits = Limits::default();
+        /// Whether sampling begins at the start. Otherwise it begins with the first request.
+        pub samples_from_start: bool = true;
+        /// The settings of self-healing.
+        pub healing: SelfHealing = SelfHealing::defaults();
+        /// An injected bug.
+        pub flaw: Option<Flaw> = None;
+    }
+    nested {
+        /// The bytes per second for moves.
+        "default.replication.throttle" => limits.throttle, Format::with(throttle).optional();
+        /// The moves to or from one broker at a time.
+        "num.concurrent.partition.movements.per.broker" => limits.replica_moves_per_broker, whole(1);
+        /// The moves between the disks of one broker at a time.
+        "num.concurrent.intra.broker.partition.movements" => limits.disk_moves_per_broker, whole(1);
+        /// The changes of leaders at a time.
+        "num.concurrent.leader.movements" => limits.leader_moves, whole(1);
+        /// All moves at a time.
+        "max.num.cluster.movements" => limits.moves, whole(1);
+        /// The replicas that a broker may have.
+        "max.replicas.per.broker" => thresholds.replicas_max, whole(1);
+        /// The smallest tolerance for the replicas of a topic.
+        "topic.replica.count.balance.min.gap" => thresholds.topic_gap_min, whole(0);
+        /// The largest tolerance for the replicas of a topic.
+        "topic.replica.count.balance.max.gap" => thresholds.topic_gap_max, whole(0);
+        /// The smallest tolerance for disk usage.
+        "klamm.balancer.disk.min.gap.bytes" => thresholds.bytes_gap_min, whole(0);
+        /// The smallest tolerance for traffic.
+        "klamm.balancer.network.min.gap.bytes" => thresholds.rate_gap_min, whole(0);
+        /// The usable share of a disk.
+        "disk.capacity.threshold" => thresholds.disk_usage_max, share(0.001);
+        /// The usable share of the inbound bandwidth.
+        "network.inbound.capacity.threshold" => thresholds.inbound_usage_max, share(0.001);
+        /// The usable share of the outbound bandwidth.
+        "network.outbound.capacity.threshold" => thresholds.outbound_usage_max, share(0.001);
+        /// The tolerance for replicas.
+        "replica.count.balance.threshold" => thresholds.replica_tolerance, tolerance();
+        /// The tolerance for leaders.
+        "leader.replica.count.balance.threshold" => thresholds.leader_tolerance, tolerance();
+        /// The tolerance for disk usage.
+        "disk.balance.threshold" => thresholds.disk_tolerance, tolerance();
+        /// The tolerance for inbound traffic.
+        "network.inbound.balance.threshold" => thresholds.inbound_tolerance, tolerance();
+        /// The tolerance for outbound traffic.
+        "network.outbound.balance.threshold" => thresholds.outbound_tolerance, tolerance();
+        /// The tolerance for the replicas of a topic.
+        "topic.replica.count.balance.threshold" => thresholds.topic_tolerance, tolerance();
+    }
 }
 
-/// The settings of self-healing. `self.healing.enabled` is the default of the three switches.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct SelfHealing {
-    /// `self.healing.broker.failure.enabled`.
-    pub broker_failure: bool,
-    /// `self.healing.disk.failure.enabled`.
-    pub disk_failure: bool,
-    /// `self.healing.goal.violation.enabled`.
-    pub goal_violation: bool,
-    /// `anomaly.detection.goals`.
-    pub goals: Vec<Goal>,
-    /// `anomaly.detection.interval.ms`.
-    pub interval_ms: u32,
-    /// `broker.failure.alert.threshold.ms`.
-    pub alert_after_ms: u32,
-    /// `broker.failure.self.healing.threshold.ms`.
-    pub heal_after_ms: u32,
-    /// `fixable.failed.broker.count.threshold`.
-    pub failed_brokers_max: u32,
-    /// `fixable.failed.broker.percentage.threshold`, in thousandths.
-    pub failed_share_max: u32,
+klamm_service::settings! {
+    /// The settings of self-healing. `self.healing.enabled` is the default of the three switches.
+    #[derive(Clone, Debug)]
+    #[non_exhaustive]
+    pub struct SelfHealing {
+        /// Whether the replicas of a failed broker are moved.
+        "self.healing.broker.failure.enabled" => pub broker_failure: bool = false, Format::boolean();
+        /// Whether the replicas of a failed disk are moved.
+        "self.healing.disk.failure.enabled" => pub disk_failure: bool = false, Format::boolean();
+        /// Whether a violated goal starts a plan.
+        "self.healing.goal.violation.enabled" => pub goal_violation: bool = false, Format::boolean();
+        /// The time between two searches for anomalies.
+        "anomaly.detection.interval.ms" => pub interval_ms: u32 = 300_000, whole(100);
+        /// When a failed broker is reported.
+        "broker.failure.alert.threshold.ms" => pub alert_after_ms: u32 = 900_000, whole(0);
+        /// When the replicas of a failed broker are moved.
+        "broker.failure.self.healing.threshold.ms" => pub heal_after_ms: u32 = 1_800_000, whole(0);
+        /// With more failed brokers, nothing is moved.
+        "fixable.failed.broker.count.threshold" => pub failed_brokers_max: u32 = 10, whole(0);
+        /// The goals whose violation is an anomaly.
+        "anomaly.detection.goals" => pub goals: Vec<Goal> = { hard(Goal::BETWEEN_BROKERS) }, Format::with(Goal::parse_list);
+        /// With a larger share of failed brokers, nothing is moved. The field is in thousandths.
+        "fixable.failed.broker.percentage.threshold" => pub failed_share_max: u32 = "0.4", share(0.0);
+    }
+}
+
+klamm_service::settings! {
+    /// The keys from which the defaults of others follow.
+    struct Presets {
+        /// The default of the switches of self-healing.
+        "self.healing.enabled" => heals: bool = false, Format::boolean();
+        /// The goals of a request that names none. The hard ones are the default of `hard.goals` and `anomaly.detection.goals`.
+        "default.goals" => goals: Vec<Goal> = { Goal::BETWEEN_BROKERS.to_vec() }, Format::with(Goal::parse_list);
+    }
 }
 
 /// An invalid property.
@@ -116,40 +173,7 @@ impl std::error::Error for ConfigError {}
 
 impl Default for Config {
     fn default() -> Self {
-        let hard_goals: Vec<_> =
-            Goal::BETWEEN_BROKERS.iter().copied().filter(|goal| goal.is_hard()).collect();
-        Self {
-            topic: "__klamm_balancer".into(),
-            authorization: Authorization::None,
-            url_prefix: "/kafkacruisecontrol".into(),
-            goals: Goal::BETWEEN_BROKERS.to_vec(),
-            required_goals: hard_goals.clone(),
-            thresholds: Thresholds::default(),
-            capacities: Capacities::default(),
-            excluded_topics: None,
-            limits: Limits::default(),
-            strategies: Vec::new(),
-            sampling_interval_ms: 120_000,
-            samples_from_start: true,
-            progress_interval_ms: 10_000,
-            block_time_ms: 10_000,
-            active_tasks_max: 25,
-            lease_ms: 15_000,
-            stall_timeout_ms: 300_000,
-            timeout_ms: 30_000,
-            healing: SelfHealing {
-                broker_failure: false,
-                disk_failure: false,
-                goal_violation: false,
-                goals: hard_goals,
-                interval_ms: 300_000,
-                alert_after_ms: 900_000,
-                heal_after_ms: 1_800_000,
-                failed_brokers_max: 10,
-                failed_share_max: 400,
-            },
-            flaw: None,
-        }
+        Self::defaults()
     }
 }
 
@@ -159,116 +183,52 @@ impl Config {
     /// # Errors
     /// A value is invalid.
     pub fn from_properties(values: &mut BTreeMap<String, String>) -> Result<Self, ConfigError> {
-        let (mut config, mut from) = (Self::default(), Properties(values));
-        from.read("klamm.balancer.topic", &mut config.topic, topic_name)?;
-        from.read("webserver.api.urlprefix", &mut config.url_prefix, |text| match text.starts_with('/') {
-            true => Ok(text.trim_end_matches(['*', '/']).into()),
-            false => Err("expected a path that starts with /".into()),
-        })?;
-        from.read("default.goals", &mut config.goals, Goal::parse_list)?;
-        config.required_goals = config.goals.iter().copied().filter(|goal| goal.is_hard()).collect();
-        config.healing.goals.clone_from(&config.required_goals);
-        from.read("hard.goals", &mut config.required_goals, Goal::parse_list)?;
-        from.read("default.replica.movement.strategies", &mut config.strategies, Strategy::parse_list)?;
-        from.read("topics.excluded.from.partition.movement", &mut config.excluded_topics, |text| {
-            Regex::new(text).map(Some).map_err(|error| error.to_string())
-        })?;
-        from.read("default.replication.throttle", &mut config.limits.throttle, |text| {
-            throttle(text).map(Some)
-        })?;
-        for (key, least, target) in [
-            ("num.concurrent.partition.movements.per.broker", 1, &mut config.limits.replica_moves_per_broker),
-            ("num.concurrent.intra.broker.partition.movements", 1, &mut config.limits.disk_moves_per_broker),
-            ("num.concurrent.leader.movements", 1, &mut config.limits.leader_moves),
-            ("max.num.cluster.movements", 1, &mut config.limits.moves),
-            ("max.active.user.tasks", 1, &mut config.active_tasks_max),
-            ("metric.sampling.interval.ms", 100, &mut config.sampling_interval_ms),
-            ("execution.progress.check.interval.ms", 50, &mut config.progress_interval_ms),
-            ("webserver.request.maxBlockTimeMs", 0, &mut config.block_time_ms),
-            ("admin.client.request.timeout.ms", 1_000, &mut config.timeout_ms),
-            ("klamm.balancer.lease.ms", 1_000, &mut config.lease_ms),
-            ("klamm.balancer.stall.timeout.ms", 1_000, &mut config.stall_timeout_ms),
-        ] {
-            from.read(key, target, |text| at_least(least, text))?;
-        }
-        from.thresholds(&mut config.thresholds)?;
-        from.healing(&mut config.healing)?;
+        Self::take(values).map_err(|error| ConfigError { key: error.key, reason: error.message })
+    }
+
+    fn take(values: &mut BTreeMap<String, String>) -> Result<Self, klamm_service::config::ConfigError> {
+        let mut presets = Presets::defaults();
+        presets.take_from(values)?;
+
+        let Presets { heals, goals } = presets;
+        let mut config = Self { required_goals: hard(&goals), goals, ..Self::defaults() };
+        let healing = &mut config.healing;
+        healing.goals.clone_from(&config.required_goals);
+        (healing.broker_failure, healing.disk_failure, healing.goal_violation) = (heals, heals, heals);
+
+        config.take_from(values)?;
+        config.healing.take_from(values)?;
         Ok(config)
     }
 }
 
-struct Properties<'a>(&'a mut BTreeMap<String, String>);
+fn hard(goals: &[Goal]) -> Vec<Goal> {
+    goals.iter().copied().filter(|goal| goal.is_hard()).collect()
+}
 
-impl Properties<'_> {
-    /// An empty value counts as none.
-    fn read<T>(
-        &mut self,
-        key: &str,
-        target: &mut T,
-        parse: impl Fn(&str) -> Result<T, String>,
-    ) -> Result<(), ConfigError> {
-        // A key from an environment variable is in lower case.
-        let value = self.0.remove(&key.to_lowercase()).or(self.0.remove(key));
-        if let Some(text) = value.filter(|text| !text.trim().is_empty()) {
-            *target = parse(text.trim()).map_err(|reason| ConfigError { key: key.into(), reason })?;
-        }
-        Ok(())
-    }
+fn whole(least: u32) -> Format<u32> {
+    Format::with(move |text| at_least(least, text))
+}
 
-    fn thresholds(&mut self, it: &mut Thresholds) -> Result<(), ConfigError> {
-        for (key, least, target) in [
-            ("max.replicas.per.broker", 1, &mut it.replicas_max),
-            ("topic.replica.count.balance.min.gap", 0, &mut it.topic_gap_min),
-            ("topic.replica.count.balance.max.gap", 0, &mut it.topic_gap_max),
-            ("klamm.balancer.disk.min.gap.bytes", 0, &mut it.bytes_gap_min),
-            ("klamm.balancer.network.min.gap.bytes", 0, &mut it.rate_gap_min),
-        ] {
-            self.read(key, target, |text| at_least(least, text))?;
-        }
-        for (key, target) in [
-            ("disk.capacity.threshold", &mut it.disk_usage_max),
-            ("network.inbound.capacity.threshold", &mut it.inbound_usage_max),
-            ("network.outbound.capacity.threshold", &mut it.outbound_usage_max),
-        ] {
-            self.read(key, target, |text| thousandths(0.001..=1.0, text))?;
-        }
-        for (key, target) in [
-            ("replica.count.balance.threshold", &mut it.replica_tolerance),
-            ("leader.replica.count.balance.threshold", &mut it.leader_tolerance),
-            ("disk.balance.threshold", &mut it.disk_tolerance),
-            ("network.inbound.balance.threshold", &mut it.inbound_tolerance),
-            ("network.outbound.balance.threshold", &mut it.outbound_tolerance),
-            ("topic.replica.count.balance.threshold", &mut it.topic_tolerance),
-        ] {
-            self.read(key, target, |text| Ok(thousandths(1.0..=100.0, text)? - 1_000))?;
-        }
-        Ok(())
-    }
+/// A number up to 1, in thousandths.
+fn share(least: f64) -> Format<u32> {
+    Format::with(move |text| thousandths(least..=1.0, text))
+}
 
-    fn healing(&mut self, it: &mut SelfHealing) -> Result<(), ConfigError> {
-        let mut is_enabled = false;
-        self.read("self.healing.enabled", &mut is_enabled, flag)?;
-        for (key, target) in [
-            ("self.healing.broker.failure.enabled", &mut it.broker_failure),
-            ("self.healing.disk.failure.enabled", &mut it.disk_failure),
-            ("self.healing.goal.violation.enabled", &mut it.goal_violation),
-        ] {
-            *target = is_enabled;
-            self.read(key, target, flag)?;
-        }
-        for (key, least, target) in [
-            ("anomaly.detection.interval.ms", 100, &mut it.interval_ms),
-            ("broker.failure.alert.threshold.ms", 0, &mut it.alert_after_ms),
-            ("broker.failure.self.healing.threshold.ms", 0, &mut it.heal_after_ms),
-            ("fixable.failed.broker.count.threshold", 0, &mut it.failed_brokers_max),
-        ] {
-            self.read(key, target, |text| at_least(least, text))?;
-        }
-        self.read("anomaly.detection.goals", &mut it.goals, Goal::parse_list)?;
-        self.read("fixable.failed.broker.percentage.threshold", &mut it.failed_share_max, |it| {
-            thousandths(0.0..=1.0, it)
-        })
+/// A factor of the average, as the thousandths by which it exceeds 1.
+fn tolerance() -> Format<u32> {
+    Format::with(|text| Ok(thousandths(1.0..=100.0, text)? - 1_000))
+}
+
+fn url_prefix(text: &str) -> Result<String, String> {
+    match text.starts_with('/') {
+        true => Ok(text.trim_end_matches(['*', '/']).into()),
+        false => Err("expected a path that starts with /".into()),
     }
+}
+
+fn pattern(text: &str) -> Result<Regex, String> {
+    Regex::new(text).map_err(|error| error.to_string())
 }
 
 pub(crate) fn flag(text: &str) -> Result<bool, String> {

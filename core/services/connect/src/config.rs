@@ -4,14 +4,15 @@ use std::fmt;
 
 use bytes::Bytes;
 use klamm_client::admin::NewTopic;
-use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
+use klamm_connect_api::{Config, ConfigError, ConfigType};
 use klamm_connect_tasks::{Mode, RunnerSettings};
 use klamm_service::DEFAULT_CLUSTER;
+use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
+use klamm_service::config::{Format, Typed};
 use klamm_wire::{Secret, Str};
 
 use crate::flaw::WorkerFlaw;
 
-const STORES: [&str; 2] = ["config", "status"];
 /// The algorithms for session keys and signatures.
 pub(crate) const ALGORITHMS: &[&str] = &["HmacSHA256", "HmacSHA384", "HmacSHA512"];
 
@@ -72,31 +73,86 @@ pub struct WorkerConfig {
     pub flaw: Option<WorkerFlaw>,
     properties: Config,
     pub(crate) distributed: Option<Distributed>,
-    pub(crate) providers: Vec<String>,
-    pub(crate) masks_secrets: bool,
-    pub(crate) tracks_topics: bool,
-    pub(crate) allows_topic_reset: bool,
-    pub(crate) stop_timeout_ms: i64,
-    /// The first and the longest wait before an automatic restart.
-    pub(crate) restart_backoff_ms: Option<(i64, i64)>,
+    pub(crate) common: Common,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct Distributed {
-    pub(crate) group_id: Str,
-    pub(crate) config_topic: NewTopic,
-    pub(crate) status_topic: NewTopic,
-    pub(crate) session_timeout_ms: u32,
-    pub(crate) heartbeat_interval_ms: u32,
-    pub(crate) rebalance_timeout_ms: u32,
-    pub(crate) rebalance_delay_ms: i32,
-    pub(crate) is_sessioned: bool,
-    pub(crate) has_transactional_leader: bool,
-    pub(crate) key_seed: Secret,
-    /// 0 means that a session key never expires.
-    pub(crate) key_ttl_ms: i64,
-    pub(crate) signature_algorithm: String,
-    pub(crate) verification_algorithms: Vec<String>,
+klamm_service::settings! {
+    /// The coordinator's keys in both modes.
+    #[derive(Clone, Debug)]
+    pub(crate) struct Common {
+        /// The names of the config providers.
+        "config.providers" => pub(crate) providers: Vec<String>, Format::list();
+        /// Whether the topics of each connector are recorded.
+        "topic.tracking.enable" => pub(crate) tracks_topics: bool = true, Format::boolean();
+        /// Whether the recorded topics can be reset.
+        "topic.tracking.allow.reset" => pub(crate) allows_topic_reset: bool = true, Format::boolean();
+        /// How long a task may take to stop.
+        "task.shutdown.graceful.timeout.ms" => pub(crate) stop_timeout_ms: i64 = 5_000, number(0);
+        /// Whether responses hide the secrets in configurations.
+        "klamm.mask.enable" => pub(crate) masks_secrets: bool = true, Format::boolean();
+        /// Whether failed connectors and tasks restart.
+        "klamm.auto.restart.enable" => pub(crate) restarts: bool = false, Format::boolean();
+        /// The wait before the first restart.
+        "klamm.auto.restart.backoff.ms" => pub(crate) restart_backoff_ms: u32 = 1_000, number(1);
+        /// The longest wait before a restart.
+        "klamm.auto.restart.backoff.max.ms" => pub(crate) restart_backoff_max_ms: u32 = 300_000, number(1);
+        /// A connector or task is quarantined after this many starts in a row that end in a panic or with the worker. 0 is never.
+        "klamm.quarantine.starts" => pub(crate) quarantine_starts: u32 = 5, number(0);
+        /// A run that lasts this long resets that count.
+        "klamm.quarantine.probation.ms" => pub(crate) probation_ms: i64 = 10_000, number(1);
+    }
+}
+
+klamm_service::settings! {
+    /// The coordinator's keys in distributed mode.
+    #[derive(Clone, Debug)]
+    pub(crate) struct Distributed {
+        /// The group of the workers.
+        "group.id" => pub(crate) group_id: Str, Format::name().required();
+        /// When a silent worker leaves the group.
+        "session.timeout.ms" => pub(crate) session_timeout_ms: u32 = 10_000, number(1);
+        /// The time between heartbeats.
+        "heartbeat.interval.ms" => pub(crate) heartbeat_interval_ms: u32 = 3_000, number(1);
+        /// How long a rebalance waits for a worker.
+        "rebalance.timeout.ms" => pub(crate) rebalance_timeout_ms: u32 = 60_000, number(1);
+        /// How long tasks wait for their worker.
+        "scheduled.rebalance.max.delay.ms" => pub(crate) rebalance_delay_ms: i32 = 300_000, number(0);
+        /// Eager works like compatible.
+        "connect.protocol" => pub(crate) is_sessioned: bool = "sessioned",
+            Format::choice(&["sessioned", "compatible", "eager"]).map(|protocol| protocol == "sessioned");
+        /// For source tasks.
+        "exactly.once.source.support" => pub(crate) has_transactional_leader: bool = "disabled",
+            Format::choice(&["disabled", "preparing", "enabled"]).map(|support| support != "disabled");
+        /// When the session key is replaced. 0 is never.
+        "inter.worker.key.ttl.ms" => pub(crate) key_ttl_ms: i64 = 3_600_000, number(0);
+        /// Accepted for compatibility: session keys are random bytes.
+        "inter.worker.key.generation.algorithm" => _key_algorithm: &'static str = "HmacSHA256", Format::choice(ALGORITHMS);
+        /// For signatures.
+        "inter.worker.signature.algorithm" => pub(crate) signature_algorithm: String = "HmacSHA256",
+            Format::choice(ALGORITHMS).map(String::from);
+        /// For signatures.
+        "inter.worker.verification.algorithms" => pub(crate) verification_algorithms: Vec<String> = "HmacSHA256", Format::list();
+        /// Accepted for compatibility: session keys have 512 bits.
+        "inter.worker.key.size" => _key_bits: u32, Format::range(1..=512).kind(ConfigType::Int);
+    }
+    other {
+        pub(crate) config_topic: NewTopic = NewTopic { partitions: 1, replication_factor: 3, ..NewTopic::default() };
+        pub(crate) status_topic: NewTopic = NewTopic { partitions: 5, replication_factor: 3, ..NewTopic::default() };
+        pub(crate) key_seed: Secret = Secret(Bytes::new());
+    }
+    nested {
+        /// The topic for configurations.
+        "config.storage.topic" => config_topic.name, Format::name().required();
+        /// Applies when the topic is created.
+        "config.storage.replication.factor" => config_topic.replication_factor, replicas();
+        /// The topic for statuses.
+        "status.storage.topic" => status_topic.name, Format::name().required();
+        /// Applies when the topic is created.
+        "status.storage.replication.factor" => status_topic.replication_factor, replicas();
+        /// Applies when the topic is created.
+        "status.storage.partitions" => status_topic.partitions,
+            Format::parsed().kind(ConfigType::Int).validator(POSITIVE_OR_DEFAULT);
+    }
 }
 
 impl WorkerConfig {
@@ -106,8 +162,7 @@ impl WorkerConfig {
     /// # Errors
     /// A property is missing or invalid.
     pub fn distributed(properties: &Config, key_seed: [u8; 32]) -> Result<Self, ConfigError> {
-        let settings = distributed_definition().parse(properties)?;
-        let distributed = Distributed::new(properties, &settings, key_seed)?;
+        let distributed = Distributed::new(properties, key_seed)?;
         Ok(Self { distributed: Some(distributed), ..Self::common(properties, Mode::Distributed)? })
     }
 
@@ -122,7 +177,7 @@ impl WorkerConfig {
     /// Selects the keys that a worker reads in either mode, without those of the host and of the connection to Kafka.
     pub fn known_keys() -> impl Fn(&str) -> bool {
         let runner = [Mode::Standalone, Mode::Distributed].map(RunnerSettings::definition);
-        let definitions = [common_definition(), distributed_definition()].into_iter().chain(runner);
+        let definitions = [Common::definition(), Distributed::definition()].into_iter().chain(runner);
         let keys: Vec<String> = definitions.flat_map(|it| it.keys().to_vec()).map(|key| key.name).collect();
         let prefixes = ["config.storage.", "status.storage.", "config.providers."];
         move |key| {
@@ -139,15 +194,11 @@ impl WorkerConfig {
 
     /// `task.shutdown.graceful.timeout.ms`. A worker needs a few seconds more to stop.
     pub fn stop_timeout_ms(&self) -> i64 {
-        self.stop_timeout_ms
+        self.common.stop_timeout_ms
     }
 
     fn common(properties: &Config, mode: Mode) -> Result<Self, ConfigError> {
-        let settings = common_definition().parse(properties)?;
-        let backoff_ms = (
-            number(&settings, "klamm.auto.restart.backoff.ms"),
-            number(&settings, "klamm.auto.restart.backoff.max.ms"),
-        );
+        let common = Common::from_config(properties)?;
         Ok(Self {
             cluster: DEFAULT_CLUSTER.into(),
             runner: RunnerSettings::from_properties(properties, mode)?,
@@ -157,43 +208,24 @@ impl WorkerConfig {
             flaw: None,
             properties: properties.clone(),
             distributed: None,
-            providers: settings.list("config.providers").into_iter().map(str::to_owned).collect(),
-            masks_secrets: settings.boolean("klamm.mask.enable"),
-            tracks_topics: settings.boolean("topic.tracking.enable"),
-            allows_topic_reset: settings.boolean("topic.tracking.allow.reset"),
-            stop_timeout_ms: number(&settings, "task.shutdown.graceful.timeout.ms"),
-            restart_backoff_ms: settings.boolean("klamm.auto.restart.enable").then_some(backoff_ms),
+            common,
         })
     }
 }
 
 impl Distributed {
-    fn new(properties: &Config, settings: &Settings, key_seed: [u8; 32]) -> Result<Self, ConfigError> {
-        let text = |key| settings.text(key).unwrap_or_default();
-        let [config_topic, status_topic] = STORES.map(|store| topic(properties, settings, store));
+    fn new(properties: &Config, key_seed: [u8; 32]) -> Result<Self, ConfigError> {
+        let mut distributed = Self::from_config(properties)?;
+        distributed.key_seed = Secret(Bytes::copy_from_slice(&key_seed));
+        add_topic_configs(&mut distributed.config_topic, properties, "config.storage.");
+        add_topic_configs(&mut distributed.status_topic, properties, "status.storage.");
+
         let offset = properties.get("offset.storage.topic").map_or("", |name| name.trim());
-        let (config, status) = (&*config_topic.name, &*status_topic.name);
+        let (config, status) = (&*distributed.config_topic.name, &*distributed.status_topic.name);
         if config == status || config == offset || status == offset {
             let message = "config.storage.topic, status.storage.topic and offset.storage.topic must differ";
             return Err(ConfigError::new("config.storage.topic", message));
         }
-        let distributed = Self {
-            group_id: text("group.id").into(),
-            config_topic,
-            status_topic,
-            session_timeout_ms: number(settings, "session.timeout.ms"),
-            heartbeat_interval_ms: number(settings, "heartbeat.interval.ms"),
-            rebalance_timeout_ms: number(settings, "rebalance.timeout.ms"),
-            rebalance_delay_ms: number(settings, "scheduled.rebalance.max.delay.ms"),
-            is_sessioned: settings.is("connect.protocol", "sessioned"),
-            has_transactional_leader: !settings.is("exactly.once.source.support", "disabled"),
-            key_seed: Secret(Bytes::copy_from_slice(&key_seed)),
-            key_ttl_ms: number(settings, "inter.worker.key.ttl.ms"),
-            signature_algorithm: text("inter.worker.signature.algorithm").to_owned(),
-            verification_algorithms: (settings.list("inter.worker.verification.algorithms").into_iter())
-                .map(str::to_owned)
-                .collect(),
-        };
         distributed.check().map(|()| distributed)
     }
 
@@ -212,93 +244,22 @@ impl Distributed {
     }
 }
 
-fn topic(properties: &Config, settings: &Settings, store: &str) -> NewTopic {
-    let prefix = format!("{store}.storage.");
+fn add_topic_configs(topic: &mut NewTopic, properties: &Config, prefix: &str) {
     let own = ["topic", "partitions", "replication.factor", "cleanup.policy"];
     let configs = properties.iter().filter_map(|(key, value)| {
-        let name = key.strip_prefix(&prefix).filter(|name| !own.contains(name))?;
+        let name = key.strip_prefix(prefix).filter(|name| !own.contains(name))?;
         Some((name.into(), value.trim().into()))
     });
-    NewTopic {
-        name: settings.text(&format!("{prefix}topic")).unwrap_or_default().into(),
-        partitions: if store == "config" { 1 } else { number(settings, &format!("{prefix}partitions")) },
-        replication_factor: number(settings, &format!("{prefix}replication.factor")),
-        configs: configs.chain([("cleanup.policy".into(), "compact".into())]).collect(),
-        ..NewTopic::default()
-    }
+    topic.configs = configs.chain([("cleanup.policy".into(), "compact".into())]).collect();
 }
 
-fn number<T: TryFrom<i64>>(settings: &Settings, key: &str) -> T {
-    let value = settings.integer(key).and_then(|value| value.try_into().ok());
-    value.expect("the definition gives the key a default and a range")
+/// Up to the largest of Java's `int`.
+fn number<T: TryFrom<i64> + 'static>(least: i64) -> Format<T> {
+    Format::range(least..=i32::MAX.into())
 }
 
-fn flag(name: &str, default: &'static str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Boolean, documentation).default(default)
-}
-
-fn duration(name: &str, least: i64, default: &'static str, documentation: &'static str) -> ConfigKey {
-    let range = Validator::Range(least, i32::MAX.into());
-    ConfigKey::new(name, ConfigType::Long, documentation).default(default).validator(range)
-}
-
-/// The first choice is the default.
-fn choice(name: &str, choices: &'static [&'static str], documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::String, documentation)
-        .default(choices[0])
-        .validator(Validator::OneOf(choices))
-}
-
-fn common_definition() -> ConfigDef {
-    let keys = [
-        ConfigKey::new("config.providers", ConfigType::List, "The names of the config providers."),
-        flag("topic.tracking.enable", "true", "Whether the topics of each connector are recorded."),
-        flag("topic.tracking.allow.reset", "true", "Whether the recorded topics can be reset."),
-        duration("task.shutdown.graceful.timeout.ms", 0, "5000", "How long a task may take to stop."),
-        flag("klamm.mask.enable", "true", "Whether responses hide the secrets in configurations."),
-        flag("klamm.auto.restart.enable", "false", "Whether failed connectors and tasks restart."),
-        duration("klamm.auto.restart.backoff.ms", 1, "1000", "The wait before the first restart."),
-        duration("klamm.auto.restart.backoff.max.ms", 1, "300000", "The longest wait before a restart."),
-    ];
-    keys.into_iter().fold(ConfigDef::default(), ConfigDef::key)
-}
-
-fn distributed_definition() -> ConfigDef {
-    let name = |key: &str, documentation| {
-        ConfigKey::new(key, ConfigType::String, documentation).required().validator(Validator::NonEmpty)
-    };
-    let count = |key: &str, kind, default| {
-        let check = |text: &str| match text.parse::<i32>() {
-            Ok(-1 | 1..) => Ok(()),
-            _ => Err("Value must be positive, or -1 for the broker's default".into()),
-        };
-        ConfigKey::new(key, kind, "Applies when the topic is created.")
-            .default(default)
-            .validator(Validator::Custom(check))
-    };
-    let algorithms =
-        ConfigKey::new("inter.worker.verification.algorithms", ConfigType::List, "For signatures.");
-    let key_size = ConfigKey::new("inter.worker.key.size", ConfigType::Int, "Session keys have 512 bits.");
-    let keys = [
-        name("group.id", "The group of the workers."),
-        count("status.storage.partitions", ConfigType::Int, "5"),
-        duration("session.timeout.ms", 1, "10000", "When a silent worker leaves the group."),
-        duration("heartbeat.interval.ms", 1, "3000", "The time between heartbeats."),
-        duration("rebalance.timeout.ms", 1, "60000", "How long a rebalance waits for a worker."),
-        duration("scheduled.rebalance.max.delay.ms", 0, "300000", "How long tasks wait for their worker."),
-        choice("connect.protocol", &["sessioned", "compatible", "eager"], "Eager works like compatible."),
-        choice("exactly.once.source.support", &["disabled", "preparing", "enabled"], "For source tasks."),
-        duration("inter.worker.key.ttl.ms", 0, "3600000", "When the session key is replaced."),
-        choice("inter.worker.key.generation.algorithm", ALGORITHMS, "For session keys."),
-        choice("inter.worker.signature.algorithm", ALGORITHMS, "For signatures."),
-        algorithms.default(ALGORITHMS[0]),
-        key_size.validator(Validator::Range(1, 512)),
-    ];
-    let topics = STORES.into_iter().flat_map(|store| {
-        let factor = count(&format!("{store}.storage.replication.factor"), ConfigType::Short, "3");
-        [name(&format!("{store}.storage.topic"), "An internal topic."), factor]
-    });
-    keys.into_iter().chain(topics).fold(ConfigDef::default(), ConfigDef::key)
+fn replicas() -> Format<i16> {
+    Format::parsed().kind(ConfigType::Short).validator(POSITIVE_OR_DEFAULT)
 }
 
 /// Shows no values, because they may be secrets.

@@ -55,8 +55,9 @@ impl WorkerConfig {
         config: &Config,
         resolve: impl FnOnce(&Resolve) -> Result<Resolved, String>,
     ) -> Result<(), String> {
-        let values =
-            resolve(&Resolve(secrets::variables_in(&[config], &self.providers).into_iter().collect()))?;
+        let values = resolve(&Resolve(
+            secrets::variables_in(&[config], &self.common.providers).into_iter().collect(),
+        ))?;
         validate(self, catalog, config, &values)?.refusal().map_or(Ok(()), Err)
     }
 }
@@ -80,13 +81,13 @@ pub(crate) fn validate(
     values: &Resolved,
 ) -> Result<Validation, String> {
     let class = class_of(catalog, raw).ok_or_else(|| unsupported(catalog, raw))?;
-    let config = secrets::resolve(raw, &worker.providers, values);
+    let config = secrets::resolve(raw, &worker.common.providers, values);
     let definition = definition(Some(class), &config);
     let mut errors = check_connector(&worker.runner, class, &config);
     errors.extend(check_name(worker, class, &config));
     errors.truncate(ERRORS_MAX);
     let mut warnings = warnings(worker, class, &definition, raw);
-    let secrets = Mask::new(&definition, &worker.providers).secrets(&config, values);
+    let secrets = Mask::new(&definition, &worker.common.providers).secrets(&config, values);
     for problem in errors.iter_mut().chain(&mut warnings) {
         problem.message = secrets.scrub(&problem.message);
     }
@@ -143,7 +144,8 @@ fn warnings(
             .unwrap_or_default();
         ConfigError::new(key, format!("The key {} is unknown and has no effect{hint}", shortened(key)))
     }));
-    for provider in COMMON_PROVIDERS.into_iter().filter(|name| !worker.providers.iter().any(|it| it == name))
+    for provider in
+        COMMON_PROVIDERS.into_iter().filter(|name| !worker.common.providers.iter().any(|it| it == name))
     {
         let start = format!("${{{provider}:");
         warnings.extend(config.iter().filter(|(_, value)| value.contains(&start)).map(|(key, _)| {

@@ -9,7 +9,6 @@ pub mod calls;
 mod class;
 mod destination;
 mod http;
-mod keys;
 mod redis;
 mod search;
 mod task;

@@ -88,7 +88,7 @@ impl Coordinator {
         mode: PutMode,
         state: Option<TargetState>,
     ) -> Step<Decision> {
-        if self.config.masks_secrets {
+        if self.config.common.masks_secrets {
             self.restore_secrets(name, &mut config)?;
         }
         let validation = self.validate(cx, job, &config)?;

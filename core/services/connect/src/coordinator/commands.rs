@@ -26,7 +26,7 @@ impl Coordinator {
             Command::SetLevel(logger, level) => Ok(self.loggers.set(cx, logger, level)),
             Command::Validate(config) => {
                 let validation = self.validate(cx, job, config)?;
-                Ok(Response::ok(&plugins::validated(&validation, config, &self.config.providers)))
+                Ok(Response::ok(&plugins::validated(&validation, config, &self.config.common.providers)))
             }
             _ if !self.is_loaded() => Err(Interrupt::Wait),
             Command::Query(query) => Ok(Response::ok(&self.view().answer(query)?)),
@@ -86,7 +86,7 @@ impl Coordinator {
     }
 
     fn reset_topics(&mut self, name: &Str) -> Response {
-        if !self.config.tracks_topics || !self.config.allows_topic_reset {
+        if !self.config.common.tracks_topics || !self.config.common.allows_topic_reset {
             return Response::error(403, "Topic tracking, or its reset, is disabled.");
         }
         self.statuses.topic_tombstones(name).iter().for_each(|record| self.outbox.push(record));
@@ -195,8 +195,9 @@ impl Coordinator {
         }
         let raw = self.view().config(name)?.clone();
         let values = self.values(cx, job, &raw)?;
-        let config = secrets::resolve(&raw, &self.config.providers, &values);
-        let mask = Mask::new(&definition(class_of(&self.catalog, &config), &config), &self.config.providers);
+        let config = secrets::resolve(&raw, &self.config.common.providers, &values);
+        let mask =
+            Mask::new(&definition(class_of(&self.catalog, &config), &config), &self.config.common.providers);
         let secrets = mask.secrets(&config, &values);
         job.stage = Stage::Running(
             self.runs.start(cx, Owner::Job(job.id), secrets, |run| order(run, name.clone(), config)),
@@ -205,7 +206,7 @@ impl Coordinator {
     }
 
     fn values(&mut self, cx: &mut Cx<'_>, job: &mut Job, config: &Config) -> Step<Resolved> {
-        let start = || self.runs.look_up(cx, Owner::Job(job.id), &[config], &self.config.providers);
+        let start = || self.runs.look_up(cx, Owner::Job(job.id), &[config], &self.config.common.providers);
         match job.lookup.get_or_insert_with(start) {
             Lookup::Waiting(_) => Err(Interrupt::Wait),
             Lookup::Done(result) => Ok(result.clone().map_err(|reason| Response::error(400, reason))?),

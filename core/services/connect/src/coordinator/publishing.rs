@@ -100,7 +100,10 @@ impl Coordinator {
 
     pub(super) fn publish_topic(&mut self, cx: &Cx<'_>, id: TaskId, topic: Str) {
         let is_known = self.statuses.topics.get(&id.connector).is_some_and(|topics| topics.contains(&topic));
-        if self.config.tracks_topics && !is_known && self.configs.connectors.contains_key(&id.connector) {
+        if self.config.common.tracks_topics
+            && !is_known
+            && self.configs.connectors.contains_key(&id.connector)
+        {
             self.outbox.push(&StatusRecord::Topic(id.connector, topic, Some((id.task, cx.now.wall_ms))));
         }
     }

@@ -244,8 +244,10 @@ impl Coordinator {
             Phase::Running { run, .. } if !is_current => {
                 self.runs.order(cx, *run, Order::Stop(*run));
                 self.runs.stopping_tasks += usize::from(matches!(unit, Unit::Task(_)));
-                slot.phase =
-                    Phase::Stopping(*run, self.wake(cx, unit, self.config.stop_timeout_ms + STOP_SLACK_MS));
+                slot.phase = Phase::Stopping(
+                    *run,
+                    self.wake(cx, unit, self.config.common.stop_timeout_ms + STOP_SLACK_MS),
+                );
             }
             Phase::Stopping(_, until) if *until <= now => {
                 cx.observe(described(Event::warn("a run has not stopped in time, and is abandoned"), unit));
@@ -278,7 +280,7 @@ impl Coordinator {
                 cx,
                 Owner::Unit(unit.clone()),
                 &[&connector, &task],
-                &self.config.providers,
+                &self.config.common.providers,
             );
             let timeout_ms = if matches!(lookup, Lookup::Waiting(_)) { LOOKUP_TIMEOUT_MS } else { 0 };
             slot.phase = Phase::Resolving(lookup, self.wake(cx, unit, timeout_ms));
@@ -302,7 +304,7 @@ impl Coordinator {
         values: Resolved,
         is_paused: bool,
     ) {
-        let (providers, (connector, task)) = (&self.config.providers, self.configs_of(unit));
+        let (providers, (connector, task)) = (&self.config.common.providers, self.configs_of(unit));
         let [connector, config] =
             [connector, task].map(|config| secrets::resolve(&config, providers, &values));
         let mask = Mask::new(&definition(class_of(&self.catalog, &connector), &connector), providers);
@@ -353,7 +355,7 @@ impl Coordinator {
             return;
         };
         if slot.version == stored.version && matches!(slot.phase, Phase::Running { .. }) {
-            let resolved = secrets::resolve(&stored.config, &self.config.providers, &slot.values);
+            let resolved = secrets::resolve(&stored.config, &self.config.common.providers, &slot.values);
             tasks.iter_mut().for_each(|task| secrets::unresolve(task, &stored.config, &resolved));
             slot.task_configs = Some(tasks);
             self.touched.insert(name.clone());

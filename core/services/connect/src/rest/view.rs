@@ -51,7 +51,7 @@ impl View<'_> {
                     status.ok_or_else(|| Response::error(404, format!("No status found for task {id}")))?;
                 state_json(Some(id), status, None)
             }
-            Query::Topics(_) if !self.worker.tracks_topics => {
+            Query::Topics(_) if !self.worker.common.tracks_topics => {
                 return Err(Response::error(403, "Topic tracking is disabled."));
             }
             Query::Topics(name) => {
@@ -108,9 +108,12 @@ impl View<'_> {
 
     /// Hides the secrets in the configurations of this connector and its tasks.
     fn masking(&self, connector: &Config) -> impl Fn(&Config) -> Config {
-        let definition =
-            self.worker.masks_secrets.then(|| definition(class_of(self.catalog, connector), connector));
-        let mask = definition.map(|definition| Mask::new(&definition, &self.worker.providers));
+        let definition = self
+            .worker
+            .common
+            .masks_secrets
+            .then(|| definition(class_of(self.catalog, connector), connector));
+        let mask = definition.map(|definition| Mask::new(&definition, &self.worker.common.providers));
         move |config| mask.as_ref().map_or_else(|| config.clone(), |mask| mask.apply(config))
     }
 }

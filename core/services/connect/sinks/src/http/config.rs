@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, Settings};
+use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use klamm_service::http::{HeaderMap, HeaderName, Method};
 
@@ -13,7 +14,6 @@ use super::{Format, Framing, HEADERS_MAX, Http, OnNull};
 use crate::calls::HttpOptions;
 use crate::class::Dialect;
 use crate::destination::Limits;
-use crate::keys::{Read as _, choice, flag, list, number, password, text};
 use crate::web::{self, Session};
 
 const BATCH_BYTES: usize = 16 << 20;

@@ -7,7 +7,6 @@ use klamm_service::http::{HeaderMap, HeaderValue, Method, Uri};
 
 use crate::calls::HttpReply;
 use crate::destination::Trouble;
-use crate::keys::Read as _;
 use crate::web::{self, Session};
 
 /// The keys that differ between the connectors.

@@ -4,6 +4,7 @@ use klamm_common::config::SecretText;
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
 use klamm_service::Secret;
+use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::uri::Authority;
 use percent_encoding::percent_decode_str;
 
@@ -11,7 +12,6 @@ use super::Redis;
 use super::commands::{Encoder, Structure};
 use crate::calls::RedisServer;
 use crate::class::Dialect;
-use crate::keys::{Read as _, choice, flag, list, number, password, text};
 
 const PORT: u16 = 6379;
 const TYPES: &[&str] = &["STREAM", "HASH", "JSON", "STRING", "LIST", "SET", "ZSET", "TIMESERIES"];

@@ -2,6 +2,7 @@
 
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
+use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::header::AUTHORIZATION;
 use klamm_service::http::{HeaderMap, Uri};
 
@@ -10,7 +11,6 @@ use super::document::Encoder;
 use crate::calls::HttpOptions;
 use crate::class::Dialect;
 use crate::destination::Limits;
-use crate::keys::{Read as _, choice, flag, list, number, password, text};
 use crate::web::{self, Session};
 
 pub(super) const URL: &str = "connection.url";

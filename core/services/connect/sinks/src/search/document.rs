@@ -11,7 +11,6 @@ use serde_json::value::RawValue;
 
 use super::mapping;
 use crate::destination::Verdict;
-use crate::keys::Read as _;
 use crate::values;
 
 /// The limits of the servers. A longer id would fail the whole bulk request.
