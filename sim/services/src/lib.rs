@@ -17,6 +17,8 @@ mod mirror;
 #[cfg(feature = "connect")]
 mod objects;
 mod ownership;
+#[cfg(feature = "connect")]
+mod quarantine;
 mod reader;
 #[cfg(feature = "registry")]
 mod registry;
@@ -44,6 +46,8 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         Arc::new(rest::Rest),
         #[cfg(feature = "connect")]
         Arc::new(connect::Connect),
+        #[cfg(feature = "connect")]
+        Arc::new(quarantine::Quarantine),
         #[cfg(feature = "connect")]
         Arc::new(mirror::Mirror),
         #[cfg(feature = "connect")]

@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use klamm_client::admin::NewTopic;
-use klamm_connect_api::{Config, ConfigError, ConfigType};
+use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigType};
 use klamm_connect_tasks::{Mode, RunnerSettings};
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
@@ -174,11 +174,19 @@ impl WorkerConfig {
         Self::common(properties, Mode::Standalone)
     }
 
-    /// Selects the keys that a worker reads in either mode, without those of the host and of the connection to Kafka.
-    pub fn known_keys() -> impl Fn(&str) -> bool {
+    /// The keys of both modes.
+    #[doc(hidden)]
+    pub fn definition() -> ConfigDef {
         let runner = [Mode::Standalone, Mode::Distributed].map(RunnerSettings::definition);
         let definitions = [Common::definition(), Distributed::definition()].into_iter().chain(runner);
-        let keys: Vec<String> = definitions.flat_map(|it| it.keys().to_vec()).map(|key| key.name).collect();
+        definitions
+            .flat_map(|definition| definition.keys().to_vec())
+            .fold(ConfigDef::default(), ConfigDef::key)
+    }
+
+    /// Selects the keys that a worker reads in either mode, without those of the host and of the connection to Kafka.
+    pub fn known_keys() -> impl Fn(&str) -> bool {
+        let keys: Vec<String> = Self::definition().keys().iter().map(|key| key.name.clone()).collect();
         let prefixes = ["config.storage.", "status.storage.", "config.providers."];
         move |key| {
             keys.iter().any(|known| known == key)

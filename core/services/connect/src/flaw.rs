@@ -12,6 +12,10 @@ pub enum WorkerFlaw {
     LostWorkerKeepsTasks,
     /// A worker handles no request while one of its connectors has not finished starting (KAFKA-9374).
     HungConnectorBlocksWorker,
+    /// A worker does not read how often a unit has been started without success.
+    StartsForgotten,
+    /// The connectors that ran when a worker ended start together again.
+    SuspectsStartTogether,
 }
 
 impl WorkerFlaw {
@@ -21,6 +25,8 @@ impl WorkerFlaw {
             Self::TasksStartUnfenced => "tasks-start-unfenced",
             Self::LostWorkerKeepsTasks => "lost-worker-keeps-tasks",
             Self::HungConnectorBlocksWorker => "hung-connector-blocks-worker",
+            Self::StartsForgotten => "starts-forgotten",
+            Self::SuspectsStartTogether => "suspects-start-together",
         }
     }
 

@@ -13,6 +13,8 @@ use crate::calls::Resolved;
 pub(crate) const HIDDEN: &str = "[hidden]";
 /// A shorter secret is hidden only where it is a whole word, or messages would become unreadable.
 const SHORT_SECRET: usize = 4;
+/// What the values of providers may add to a configuration: eight times its own limit, and enough for any key store.
+const VALUES_BYTES_MAX: usize = 4 << 20;
 const SECRET_SUFFIXES: [&str; 14] = [
     "password",
     "passwd",
@@ -44,6 +46,20 @@ fn variables<'a>(text: &'a str, providers: &'a [String]) -> impl Iterator<Item =
 pub(crate) fn variables_in(configs: &[&Config], providers: &[String]) -> BTreeSet<String> {
     let values = configs.iter().flat_map(|config| config.values());
     values.flat_map(|value| variables(value, providers).map(|at| value[at].to_owned())).collect()
+}
+
+/// Fails if [`resolve`] would make a configuration too large, by repeating a long value.
+pub(crate) fn check_size(config: &Config, providers: &[String], resolved: &Resolved) -> Result<(), String> {
+    let used = config
+        .values()
+        .flat_map(|text| variables(text, providers).filter_map(|at| resolved.0.get(&text[at])));
+    if used.map(|value| value.0.len()).sum::<usize>() > VALUES_BYTES_MAX {
+        return Err(format!(
+            "The values of the variables in the configuration exceed {} MiB",
+            VALUES_BYTES_MAX >> 20
+        ));
+    }
+    Ok(())
 }
 
 /// The configuration with values in the place of its variables. A value is not searched for further variables.
@@ -182,6 +198,14 @@ mod tests {
         assert_eq!(Vec::from_iter(variables_in(&[&raw], &providers())), ["${env:A}", "${file:/p:k}"]);
         let values = resolved(&[("${env:A}", "${file:/p:k}"), ("${file:/p:k}", "é")]);
         assert_eq!(resolve(&raw, &providers(), &values)["a"], "${topic}-${file:/p:k}:é${vault:x}${env:");
+    }
+
+    #[test]
+    fn a_long_value_cannot_be_repeated_without_limit() {
+        let values = resolved(&[("${env:A}", &"x".repeat(VALUES_BYTES_MAX / 4))]);
+        let fits =
+            |times| check_size(&config(&[("a", &"${env:A}".repeat(times))]), &providers(), &values).is_ok();
+        assert_eq!([4, 5].map(fits), [true, false]);
     }
 
     #[test]

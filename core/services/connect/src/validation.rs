@@ -73,7 +73,7 @@ pub(crate) fn definition(class: Option<&dyn ConnectorClass>, config: &Config) ->
     own.keys().iter().cloned().fold(common, ConfigDef::key)
 }
 
-/// No message contains a secret. The error says that the class is missing or unsupported.
+/// No message contains a secret. The error says that the class is missing or unsupported, or that the variables are too large.
 pub(crate) fn validate(
     worker: &WorkerConfig,
     catalog: &Catalog,
@@ -81,6 +81,7 @@ pub(crate) fn validate(
     values: &Resolved,
 ) -> Result<Validation, String> {
     let class = class_of(catalog, raw).ok_or_else(|| unsupported(catalog, raw))?;
+    secrets::check_size(raw, &worker.common.providers, values)?;
     let config = secrets::resolve(raw, &worker.common.providers, values);
     let definition = definition(Some(class), &config);
     let mut errors = check_connector(&worker.runner, class, &config);
@@ -130,6 +131,7 @@ fn warnings(
 ) -> Vec<ConfigError> {
     let mut warnings = klamm_connect_transforms::warnings(config);
     warnings.extend(class.warnings(config));
+    warnings.extend(worker.runner.budget.warnings(config));
     let known: BTreeSet<&str> = definition.keys().iter().map(|key| &*key.name).collect();
     let reported: BTreeSet<String> = warnings.iter().map(|warning| warning.key.clone()).collect();
     let is_unknown = |key: &&String| {

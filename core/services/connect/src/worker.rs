@@ -36,6 +36,9 @@ impl Worker {
             Report::State(run, State::Failed(trace)) => {
                 Report::State(run, State::Failed(self.secrets.scrub(&trace)))
             }
+            Report::State(run, State::Panicked(trace)) => {
+                Report::State(run, State::Panicked(self.secrets.scrub(&trace)))
+            }
             Report::Done(run, Err((status, message))) => {
                 Report::Done(run, Err((status, self.secrets.scrub(&message))))
             }

@@ -1,12 +1,18 @@
 //! The workers of a Connect cluster, for any workload that runs connectors.
 
 use klamm_connect::{Worker, WorkerConfig};
-use klamm_connect_api::{Call, Catalog, Config, Reply};
+use klamm_connect_api::{Call, Catalog, Config, Cx, Input, Reply};
+use klamm_connect_tasks::PANICKED;
+use klamm_service::{Effect, Halt, Metrics, RequestHead, Route, Service, Timestamp};
 use klamm_sim_host::{Draw, External, Model, Process, Stage, Topic};
 
 use crate::support::start_time;
 
 pub(crate) const WORKERS: u32 = 3;
+/// The message of a panic that a workload causes on purpose.
+pub(crate) const INJECTED_PANIC: &str = "an injected panic";
+/// The event with which a connector ends its process, as a failed allocation would.
+pub(crate) const ABORTS: &str = "a connector aborts its worker";
 const BYTE_ARRAY: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
 
 /// A configuration from pairs.
@@ -33,6 +39,8 @@ pub(crate) fn properties(draw: &mut Draw, is_exactly_once: bool) -> Config {
         ("offset.storage.topic", "connect-offsets"),
         ("offset.storage.partitions", "1"),
         ("offset.storage.replication.factor", "-1"),
+        // Starts are counted, but the faults of a run end workers too often for the default limit.
+        ("klamm.quarantine.starts", "1000"),
         ("key.converter", BYTE_ARRAY),
         ("value.converter", BYTE_ARRAY),
         ("exactly.once.source.support", if is_exactly_once { "enabled" } else { "disabled" }),
@@ -63,9 +71,57 @@ pub(crate) fn workers<M: Model<Call = Call, Reply = Reply>>(
     let worker = |index| {
         let (config, catalog) = (config.clone(), catalog.clone());
         let process =
-            Process::with_model(worker_name(index), model, move |cx| Worker::new(cx, &config, &catalog));
+            Process::with_model(worker_name(index), model, move |cx| Watched::new(cx, &config, &catalog));
         let start = start_time(stage, index / 2);
         process.listening().tasks(stage.draw().between(1, 2) as usize).starting_at(start)
     };
     (0..WORKERS).map(worker).collect()
+}
+
+/// A worker whose isolation hides no failed assertion from the simulator, and that a connector can abort.
+#[derive(Clone, Debug)]
+pub(crate) struct Watched(Worker);
+
+impl Watched {
+    pub(crate) fn new(cx: &mut Cx<'_>, config: &WorkerConfig, catalog: &Catalog) -> Self {
+        Self(Worker::new(cx, config, catalog))
+    }
+}
+
+impl Service for Watched {
+    type Call = Call;
+    type Reply = Reply;
+
+    fn handle(&mut self, cx: &mut Cx<'_>, input: Input) {
+        let first = cx.effects.len();
+        self.0.handle(cx, input);
+
+        let mut aborts = false;
+        for effect in &cx.effects[first..] {
+            let Effect::Observe(event) = effect else { continue };
+            let reason = event.text("reason").unwrap_or_default();
+            assert!(event.name != PANICKED || reason == INJECTED_PANIC, "{PANICKED}: {reason}");
+            aborts |= event.name == ABORTS;
+        }
+        if aborts {
+            cx.effects.truncate(first);
+            cx.halt(Halt::Failed(ABORTS.into()));
+        }
+    }
+
+    fn next_deadline(&self) -> Option<Timestamp> {
+        self.0.next_deadline()
+    }
+
+    fn is_ready(&self) -> bool {
+        self.0.is_ready()
+    }
+
+    fn metrics(&self, into: &mut Metrics) {
+        self.0.metrics(into);
+    }
+
+    fn route(request: &RequestHead, tasks: usize) -> Route {
+        Worker::route(request, tasks)
+    }
 }

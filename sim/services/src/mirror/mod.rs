@@ -5,7 +5,7 @@ mod application;
 mod checker;
 mod groups;
 
-use klamm_connect::{DeclaredConnector, Worker, WorkerConfig};
+use klamm_connect::{DeclaredConnector, WorkerConfig};
 use klamm_connect_api::{Call, Catalog, Config, Reply};
 use klamm_connect_mirror::Flaw;
 use klamm_connect_mirror::dedicated::{self, DedicatedFlow};
@@ -138,7 +138,8 @@ fn worker_processes(stage: &mut Stage, flow: &DedicatedFlow, count: u32) -> Vec<
     let worker = |index| {
         let (config, catalog) = (config.clone(), catalog.clone());
         let name = format!("to-{}-{index}", flow.target.to_lowercase());
-        let process = Process::with_model(name, &model, move |cx| Worker::new(cx, &config, &catalog));
+        let process =
+            Process::with_model(name, &model, move |cx| workers::Watched::new(cx, &config, &catalog));
         let process =
             process.tasks(stage.draw().between(1, 2) as usize).starting_at(start_time(stage, index / 2));
         if listens { process.listening() } else { process }

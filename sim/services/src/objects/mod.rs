@@ -7,7 +7,7 @@
 mod checker;
 mod store;
 
-use klamm_connect::{DeclaredConnector, Worker, WorkerConfig};
+use klamm_connect::{DeclaredConnector, WorkerConfig};
 use klamm_connect_api::{Catalog, Config};
 use klamm_connect_objects::Flaw;
 use klamm_service::DEFAULT_CLUSTER;
@@ -123,7 +123,7 @@ fn zombie(
     sink.extend(config([("consumer.override.group.id", "zombie-sink"), ("tasks.max", "1")]));
     let mut worker = WorkerConfig::distributed(&properties, [7; 32]).expect("the properties are valid");
     worker.connectors = vec![DeclaredConnector::new(sink)];
-    Process::with_model("zombie", store, move |cx| Worker::new(cx, &worker, &catalog))
+    Process::with_model("zombie", store, move |cx| workers::Watched::new(cx, &worker, &catalog))
 }
 
 /// Each line of an object is the number of a record.

@@ -13,6 +13,8 @@ use crate::destination::{Destination, Limits, Trouble, Verdict};
 
 /// The task takes no more records while this much waits, beyond one full batch.
 const QUEUE_BYTES: usize = 4 << 20;
+/// The queue is full with this many records, whatever the batch size. Their entries take 64 MiB.
+const QUEUE_RECORDS_MAX: usize = 1 << 18;
 /// What a record costs in the queue, apart from its data.
 const ENTRY_BYTES: usize = 256;
 const BACKOFF_MS_MAX: u32 = 30_000;
@@ -183,7 +185,7 @@ impl<D: Destination> BatchTask<D> {
     }
 
     fn has_full_batch(&self) -> bool {
-        self.queue.len() >= self.batch_records
+        self.queue.len() >= self.batch_records.min(QUEUE_RECORDS_MAX)
             || self.queue_bytes - self.queue.len() * ENTRY_BYTES >= self.limits.batch_bytes
     }
 }

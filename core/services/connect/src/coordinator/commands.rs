@@ -2,6 +2,7 @@
 
 use klamm_connect_api::{Config, Cx, Position};
 use klamm_connect_tasks::{Order, Run, Unit};
+use klamm_service::{Panic, isolate};
 use klamm_wire::Str;
 use serde_json::json;
 
@@ -12,10 +13,18 @@ use super::runs::{Lookup, Owner};
 use crate::calls::Resolved;
 use crate::config::TargetState;
 use crate::rest::{Command, Response, offsets_json, plugins};
-use crate::secrets::{self, Mask};
 use crate::storage::ConfigRecord;
 use crate::unit::{connector_of, tasks_of};
-use crate::validation::{Validation, class_of, definition, validate};
+use crate::validation::{Validation, validate};
+
+/// For the code of a connector class, which changes nothing in the coordinator.
+impl From<Panic> for Interrupt {
+    fn from(_: Panic) -> Self {
+        // The message may quote the configuration, so only the log of the process has it.
+        Response::error(500, "The connector class has failed with an internal error. See the worker's log.")
+            .into()
+    }
+}
 
 impl Coordinator {
     pub(super) fn execute(&mut self, cx: &mut Cx<'_>, job: &mut Job) -> Step<Response> {
@@ -29,7 +38,7 @@ impl Coordinator {
                 Ok(Response::ok(&plugins::validated(&validation, config, &self.config.common.providers)))
             }
             _ if !self.is_loaded() => Err(Interrupt::Wait),
-            Command::Query(query) => Ok(Response::ok(&self.view().answer(query)?)),
+            Command::Query(query) => Ok(Response::ok(&isolate(|| self.view().answer(query))??)),
             Command::ResetTopics(name) => Ok(self.reset_topics(name)),
             Command::RestartUnit(unit) => self.restart_unit(cx, job, unit),
             Command::ReadOffsets(name) => {
@@ -48,7 +57,7 @@ impl Coordinator {
 
     pub(super) fn validate(&mut self, cx: &mut Cx<'_>, job: &mut Job, config: &Config) -> Step<Validation> {
         let values = self.values(cx, job, config)?;
-        let mut validation = validate(&self.config, &self.catalog, config, &values)
+        let mut validation = isolate(|| validate(&self.config, &self.catalog, config, &values))?
             .map_err(|reason| Response::error(400, reason))?;
         let errors = job.probing.get_or_insert_with(|| Probing::new(validation.probe.take())).advance(cx)?;
         validation.add_errors(errors);
@@ -195,10 +204,8 @@ impl Coordinator {
         }
         let raw = self.view().config(name)?.clone();
         let values = self.values(cx, job, &raw)?;
-        let config = secrets::resolve(&raw, &self.config.common.providers, &values);
-        let mask =
-            Mask::new(&definition(class_of(&self.catalog, &config), &config), &self.config.common.providers);
-        let secrets = mask.secrets(&config, &values);
+        let (config, secrets) =
+            self.resolved(&raw, &values).map_err(|reason| Response::error(400, reason))?;
         job.stage = Stage::Running(
             self.runs.start(cx, Owner::Job(job.id), secrets, |run| order(run, name.clone(), config)),
         );

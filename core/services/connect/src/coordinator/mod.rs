@@ -7,9 +7,11 @@
 //! |---|---|
 //! | `events` | applies the records of both topics, and the outcomes of rebalances |
 //! | `units`, `runs` | start and stop the connectors and tasks that this worker owns |
+//! | `admission` | decides whether one of them may start: limits and quarantine |
 //! | `jobs`, `commands`, `changes`, `forwarding` | execute requests, and the worker's own requests to the leader |
 //! | `publishing` | writes the status topic |
 
+mod admission;
 mod changes;
 mod commands;
 mod events;
@@ -70,7 +72,11 @@ pub(crate) struct Coordinator {
     status_topic: Topic,
     statuses: Statuses,
     outbox: Outbox,
+    /// Whether the status topic has been read once. No unit starts before, because it has the counts of their starts.
+    has_statuses: bool,
     slots: BTreeMap<Unit, Slot>,
+    /// The units that wait until their start is counted in the status topic.
+    recording: BTreeSet<Unit>,
     runs: Runs,
     jobs: Jobs,
     loggers: Loggers,
@@ -105,7 +111,9 @@ impl Coordinator {
             status_topic: Topic::new(),
             statuses: Statuses::default(),
             outbox: Outbox::default(),
+            has_statuses: false,
             slots: BTreeMap::new(),
+            recording: BTreeSet::new(),
             runs: Runs::new(cx.instance.tasks),
             jobs: Jobs::default(),
             loggers: Loggers::new(config.log_level.clone()),
@@ -159,6 +167,7 @@ impl Coordinator {
         self.expire(cx);
         loop {
             self.take_events(cx);
+            self.on_statuses_read();
             while let Some(name) = self.touched.pop_first() {
                 self.reconcile(cx, &name);
             }

@@ -2,7 +2,7 @@
 
 use klamm_connect_api::remote::{Probe, ProbeStep};
 use klamm_connect_api::{ConfigError, Cx, Reply};
-use klamm_service::{CallError, CallId};
+use klamm_service::{CallError, CallId, isolate};
 
 use super::jobs::{Interrupt, Step};
 
@@ -21,7 +21,7 @@ impl Probing {
     /// The problems, once the probe has ended.
     pub(super) fn advance(&mut self, cx: &mut Cx<'_>) -> Step<Vec<ConfigError>> {
         if let Self::Ready(probe, reply) = self {
-            *self = match probe.step(reply.take()) {
+            *self = match isolate(|| probe.step(reply.take()))? {
                 ProbeStep::Call(call) => Self::Waiting(probe.clone(), cx.call(call)),
                 ProbeStep::Done(errors) => Self::Done(errors),
                 _ => Self::Done(Vec::new()),

@@ -13,7 +13,7 @@ use klamm_wire::Str;
 
 use super::Coordinator;
 use super::units::{Slot, described};
-use crate::storage::{Entry, Status, StatusRecord, UnitState, VERSION};
+use crate::storage::{Entry, Starts, Status, StatusRecord, UnitState, VERSION};
 
 const SWEEP_DELAY_MS: i64 = 1_000;
 const TRACE_CHARACTERS_MAX: usize = 8_000;
@@ -60,7 +60,7 @@ impl Coordinator {
         trace: Option<&str>,
     ) {
         if slot.status.as_ref().is_some_and(|status| status.state == state) && trace.is_none() {
-            return;
+            return self.publish_starts(unit, slot);
         }
         let trace: Option<String> = trace.map(|trace| trace.chars().take(TRACE_CHARACTERS_MAX).collect());
         cx.observe(match &trace {
@@ -69,18 +69,38 @@ impl Coordinator {
             }
             None => described(Event::info("status changed"), unit).with("state", state.label()),
         });
-        slot.status = Some(Status { trace, ..self.own_status(state) });
+        slot.status = Some(Status { trace, starts: slot.starts, ..self.own_status(state) });
         self.outbox.push(&StatusRecord::Unit(unit.clone(), slot.status.clone()));
+    }
+
+    /// Writes the status again if the count of starts has changed.
+    pub(super) fn publish_starts(&mut self, unit: &Unit, slot: &mut Slot) {
+        if let Some(status) = slot.status.as_mut().filter(|status| status.starts != slot.starts) {
+            status.starts = slot.starts;
+            self.outbox.push(&StatusRecord::Unit(unit.clone(), Some(status.clone())));
+        }
+    }
+
+    /// The status that the topic has once this worker's writes have arrived.
+    pub(super) fn latest_status(&self, unit: &Unit) -> Option<Status> {
+        let key = StatusRecord::Unit(unit.clone(), None).encode().key;
+        let waiting =
+            self.outbox.waiting.get(&key).map(|value| Entry { key: key.clone(), value: value.clone() });
+        let pending = waiting.or_else(|| self.outbox.writing.iter().find(|entry| entry.key == key).cloned());
+        match pending.as_ref().and_then(StatusRecord::decode) {
+            Some(StatusRecord::Unit(_, status)) => status,
+            _ => self.statuses.units.get(unit).cloned(),
+        }
     }
 
     /// This worker no longer runs the unit. If it has lost its group, another worker may have written a status already.
     pub(super) fn publish_released(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &Slot) {
-        let is_last = self.statuses.units.get(unit).is_none_or(|status| status.worker_id == self.worker_id);
         if slot.status.is_some() {
+            let is_last = self.latest_status(unit).is_none_or(|status| status.worker_id == self.worker_id);
             cx.observe(described(Event::info("status changed"), unit).with("state", "released"));
             if is_last && self.configs.contains(unit) {
-                self.outbox
-                    .push(&StatusRecord::Unit(unit.clone(), Some(self.own_status(UnitState::Unassigned))));
+                let status = Status { starts: slot.starts, ..self.own_status(UnitState::Unassigned) };
+                self.outbox.push(&StatusRecord::Unit(unit.clone(), Some(status)));
             }
         }
     }
@@ -90,8 +110,11 @@ impl Coordinator {
         for unit in self.group.held() {
             if let Some(status) = self.statuses.units.get(unit).filter(|it| it.state != UnitState::Unassigned)
             {
-                let status =
-                    Status { worker_id: status.worker_id.clone(), ..self.own_status(UnitState::Unassigned) };
+                let status = Status {
+                    worker_id: status.worker_id.clone(),
+                    starts: status.starts,
+                    ..self.own_status(UnitState::Unassigned)
+                };
                 self.outbox.push(&StatusRecord::Unit(unit.clone(), Some(status)));
             }
         }
@@ -147,6 +170,13 @@ impl Coordinator {
 
     fn own_status(&self, state: UnitState) -> Status {
         let (worker_id, generation) = (self.worker_id.clone(), self.group.generation);
-        Status { state, trace: None, worker_id, generation, version: Some(VERSION.into()) }
+        Status {
+            state,
+            trace: None,
+            worker_id,
+            generation,
+            version: Some(VERSION.into()),
+            starts: Starts::default(),
+        }
     }
 }

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use klamm_connect_api::{
-    Call, Catalog, ConfigDef, ConfigKey, ConfigType, Connector, ConnectorClass, Error, Reply, Task,
-    TaskContext,
+    Call, Catalog, ConfigDef, ConfigError, ConfigKey, ConfigType, Connector, ConnectorClass, Error, Reply,
+    Task, TaskContext,
 };
 use klamm_connect_tasks::{Order, Run, State};
 use klamm_service::{
@@ -37,6 +37,11 @@ impl ConnectorClass for Source {
     fn definition(&self) -> ConfigDef {
         let key = |name, kind| ConfigKey::new(name, kind, "");
         ConfigDef::default().key(key("pin", ConfigType::Password)).key(key("rate", ConfigType::Int))
+    }
+
+    fn warnings(&self, config: &Config) -> Vec<ConfigError> {
+        assert!(!config.contains_key("panic"), "a bug in the class");
+        Vec::new()
     }
 
     fn connector(&self, _: &mut Cx<'_>, _: &Config, _: u32) -> Result<Box<dyn Connector>, Error> {
@@ -237,11 +242,76 @@ fn a_failed_task_restarts_only_if_that_is_enabled_and_ever_later() {
     let (_, mut run) = harness.create("c");
     for wait_ms in [1_000, 2_000, 4_000] {
         harness.report(Report::State(run, State::Failed("broken".into())));
-        harness.pass(wait_ms - 1);
+        // The wait is spread by a fifth.
+        harness.pass(wait_ms * 4 / 5 - 1);
         assert_eq!(harness.task_state(), "FAILED");
-        harness.pass(1);
+        harness.pass(wait_ms * 2 / 5 + 1);
         run = harness.started().1;
     }
+}
+
+#[test]
+fn a_task_that_keeps_panicking_is_quarantined_until_it_is_restarted() {
+    let mut harness =
+        Harness::new(&[("klamm.auto.restart.enable", "true"), ("klamm.quarantine.starts", "3")]);
+    let (_, mut run) = harness.create("c");
+    for _ in 0..2 {
+        harness.report(Report::State(run, State::Panicked("bug".into())));
+        harness.pass(5_000);
+        run = harness.started().1;
+    }
+    harness.report(Report::State(run, State::Panicked("bug".into())));
+    harness.pass(1_000_000);
+    harness.pass(1_000_000);
+
+    let status = harness.get("/connectors/c/tasks/0/status");
+    assert_eq!((&status["state"], harness.orders.len()), (&json!("FAILED"), 0));
+    assert!(status["trace"].as_str().unwrap().starts_with("Quarantined: 3 starts"), "{status}");
+
+    assert_eq!(harness.call("POST", "/connectors/c/tasks/0/restart", &Value::Null).0, 204);
+    harness.started();
+    assert_eq!(harness.task_state(), "RUNNING");
+}
+
+#[test]
+fn errors_and_runs_that_last_do_not_lead_to_quarantine() {
+    let mut harness =
+        Harness::new(&[("klamm.auto.restart.enable", "true"), ("klamm.quarantine.starts", "1")]);
+    let (_, run) = harness.create("c");
+    harness.report(Report::State(run, State::Failed("the server is down".into())));
+    harness.pass(5_000);
+    let (_, run, _) = harness.started();
+
+    harness.pass(10_000);
+    harness.report(Report::State(run, State::Panicked("bug".into())));
+    harness.pass(5_000);
+    harness.started();
+    assert_eq!(harness.task_state(), "RUNNING");
+}
+
+#[test]
+fn tasks_above_a_limit_fail_without_running_and_can_be_deleted() {
+    for (key, running) in [("klamm.max.tasks.per.worker", 2), ("klamm.max.tasks.per.connector", 0)] {
+        let mut harness = Harness::new(&[(key, "2")]);
+        harness.call("PUT", "/connectors/c/config", &json!({"connector.class": "Source"}));
+        let (_, run, config) = harness.started();
+        harness.report(Report::TaskConfigs(run, vec![config; 3]));
+        assert_eq!(harness.orders.len(), running, "{key}");
+
+        let status = harness.get("/connectors/c/tasks/2/status");
+        assert!(status["state"] == "FAILED" && status["trace"].as_str().unwrap().contains(key), "{status}");
+        assert_eq!(harness.call("DELETE", "/connectors/c", &Value::Null).0, 204);
+    }
+}
+
+#[test]
+fn a_panic_in_a_validation_fails_that_request() {
+    let mut harness = Harness::new(&[]);
+    let (status, _) =
+        harness.call("PUT", "/connectors/bad/config", &json!({"connector.class": "Source", "panic": "1"}));
+    assert_eq!(status, 500);
+    harness.create("c");
+    assert_eq!(harness.get("/connectors"), json!(["c"]));
 }
 
 #[test]

@@ -2,37 +2,45 @@
 
 use klamm_connect_api::{Config, Cx, Reply};
 use klamm_connect_tasks::{Order, Report, Run, State, Unit};
-use klamm_service::{CallError, CallId, Event, Timestamp};
+use klamm_service::{Backoff, CallError, CallId, Event, Timestamp, isolate};
 use klamm_wire::Str;
 
+use super::admission::Admission;
 use super::events::CatchUp;
 use super::jobs::Chore;
 use super::runs::{Lookup, Owner};
 use super::{Coordinator, Timer};
 use crate::calls::Resolved;
 use crate::config::TargetState;
-use crate::secrets::{self, Mask};
-use crate::storage::{Status, UnitState};
+use crate::secrets::{self, Mask, Secrets};
+use crate::storage::{Starts, Status, UnitState};
 use crate::unit::{connector_of, tasks_of};
 use crate::validation::{class_of, definition};
 
 const LOOKUP_TIMEOUT_MS: i64 = 30_000;
+/// After this time a unit starts although its start is not counted, so that connectors do not depend on the status topic.
+const RECORD_TIMEOUT_MS: i64 = 5_000;
+/// How often a unit asks whether the probation of the others is over.
+const ADMISSION_RETRY_MS: i64 = 250;
 /// A runner abandons a run at `task.shutdown.graceful.timeout.ms`. If it has not said so this much later, its thread is blocked.
 pub(super) const STOP_SLACK_MS: i64 = 1_000;
 
 /// | from | to | when |
 /// |---|---|---|
-/// | idle | resolving | the unit should run, and may start |
+/// | idle | recording | the unit should run, and may start |
+/// | idle | failed | it exceeds a limit, or is quarantined |
+/// | recording | resolving | the status topic has counted the start |
 /// | resolving | running | the config providers have answered |
 /// | resolving, running | failed | an error |
 /// | running | stopping | the unit is revoked, outdated, or restarts |
-/// | resolving, failed | idle | the same |
+/// | recording, resolving, failed | idle | the same |
 /// | stopping | idle | the run has ended, or its time is over |
 /// | failed | idle | the backoff of an automatic restart is over |
 #[derive(Clone, Debug, Default)]
 enum Phase {
     #[default]
     Idle,
+    Recording(Timestamp),
     Resolving(Lookup, Timestamp),
     Running {
         run: Run,
@@ -53,6 +61,7 @@ pub(super) struct Slot {
     version: i64,
     /// The failures in a row.
     failures: u32,
+    pub(super) starts: Starts,
     values: Resolved,
     pub(super) restarts: bool,
     /// What was last published.
@@ -71,6 +80,27 @@ struct Wanted {
 impl Slot {
     pub(super) fn is_starting_connector(&self) -> bool {
         matches!(self.phase, Phase::Running { .. }) && self.task_configs.is_none()
+    }
+
+    pub(super) fn has_started(&self) -> bool {
+        !matches!(self.phase, Phase::Idle | Phase::Failed(_))
+    }
+
+    pub(super) fn is_on_probation(&self) -> bool {
+        self.has_started() && !self.starts.is_zero()
+    }
+
+    /// Whether nothing of this start remains to be read back, if `stored` is what the status topic has.
+    pub(super) fn is_recorded(&self, stored: Option<&Status>) -> bool {
+        !matches!(self.phase, Phase::Recording(_)) || stored == self.status.as_ref()
+    }
+
+    /// Takes back the count of a start that has not led to a run.
+    fn uncount_start(&mut self) {
+        self.starts.count = self.starts.count.saturating_sub(1);
+        if self.starts.is_zero() {
+            self.starts = Starts::default();
+        }
     }
 }
 
@@ -110,7 +140,7 @@ impl Coordinator {
         if let Some(slot) =
             self.slots.get_mut(unit).filter(|it| !only_failed || matches!(it.phase, Phase::Failed(_)))
         {
-            (slot.restarts, slot.failures) = (true, 0);
+            (slot.restarts, slot.failures, slot.starts) = (true, 0, Starts::default());
             self.touched.insert(connector_of(unit).clone());
         }
     }
@@ -195,7 +225,7 @@ impl Coordinator {
                 Wanted { version: connector.tasks_version, target, runs: target != TargetState::Stopped }
             }
         };
-        let is_serving = self.shutdown.is_none() && self.config_topic.is_loaded();
+        let is_serving = self.shutdown.is_none() && self.config_topic.is_loaded() && self.has_statuses;
         (is_serving && self.group.owns(unit) && self.configs.contains(unit)).then_some(wanted)
     }
 
@@ -219,6 +249,8 @@ impl Coordinator {
             let Some(wanted) = wanted else { return self.publish_released(cx, &unit, &slot) };
             self.on_idle(cx, &unit, &mut slot, wanted);
         }
+        self.maybe_resolve(cx, &unit, &mut slot);
+        self.maybe_end_probation(cx, &unit, &mut slot);
         let is_paused = wanted.is_some_and(|wanted| wanted.target == TargetState::Paused);
         match &mut slot.phase {
             Phase::Resolving(Lookup::Done(result), _) => match result.clone() {
@@ -256,6 +288,11 @@ impl Coordinator {
             Phase::Resolving(lookup, _) if !is_current => {
                 self.runs.cancel_lookup(cx, lookup);
                 slot.phase = Phase::Idle;
+                slot.uncount_start();
+            }
+            Phase::Recording(_) if !is_current => {
+                slot.phase = Phase::Idle;
+                slot.uncount_start();
             }
             Phase::Failed(_) if !is_current => (slot.phase, slot.failures) = (Phase::Idle, 0),
             Phase::Failed(Some(restart_at)) if *restart_at <= now => {
@@ -272,19 +309,68 @@ impl Coordinator {
             _ if slot.restarts => UnitState::Restarting,
             _ => UnitState::Unassigned,
         };
+        slot.starts = self.current_starts(unit, slot);
         self.publish(cx, unit, slot, state, None);
         (slot.restarts, slot.version) = (false, wanted.version);
-        if wanted.runs && self.may_start(unit, wanted) {
-            let (connector, task) = self.configs_of(unit);
-            let lookup = self.runs.look_up(
-                cx,
-                Owner::Unit(unit.clone()),
-                &[&connector, &task],
-                &self.config.common.providers,
-            );
-            let timeout_ms = if matches!(lookup, Lookup::Waiting(_)) { LOOKUP_TIMEOUT_MS } else { 0 };
-            slot.phase = Phase::Resolving(lookup, self.wake(cx, unit, timeout_ms));
+        if !wanted.runs || !self.may_start(unit, wanted) {
+            return;
         }
+
+        match self.admission(unit, slot) {
+            Admission::Start => {
+                self.count_start(unit, slot);
+                self.publish_starts(unit, slot);
+                // The statuses of a standalone worker do not outlive it.
+                let waits = self.config.distributed.is_some() && !slot.starts.is_zero();
+                self.recording.extend(waits.then(|| unit.clone()));
+                slot.phase = Phase::Recording(self.wake(cx, unit, if waits { RECORD_TIMEOUT_MS } else { 0 }));
+            }
+            Admission::Wait => _ = self.wake(cx, unit, ADMISSION_RETRY_MS),
+            Admission::Quarantine(trace) => {
+                slot.phase = Phase::Failed(None);
+                self.publish(cx, unit, slot, UnitState::Failed, Some(&trace));
+            }
+            Admission::Refuse(trace) => self.fail(cx, unit, slot, &trace),
+        }
+    }
+
+    fn maybe_resolve(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot) {
+        let Phase::Recording(until) = slot.phase else { return };
+        if until > cx.now.monotonic && !slot.is_recorded(self.statuses.units.get(unit)) {
+            return;
+        }
+
+        let (connector, task) = self.configs_of(unit);
+        let lookup = self.runs.look_up(
+            cx,
+            Owner::Unit(unit.clone()),
+            &[&connector, &task],
+            &self.config.common.providers,
+        );
+        let timeout_ms = if matches!(lookup, Lookup::Waiting(_)) { LOOKUP_TIMEOUT_MS } else { 0 };
+        slot.phase = Phase::Resolving(lookup, self.wake(cx, unit, timeout_ms));
+    }
+
+    fn maybe_end_probation(&mut self, cx: &Cx<'_>, unit: &Unit, slot: &mut Slot) {
+        if let Phase::Running { since, .. } = slot.phase
+            && since.after_ms(self.config.common.probation_ms) <= cx.now.monotonic
+        {
+            slot.starts = Starts::default();
+            self.publish_starts(unit, slot);
+        }
+    }
+
+    /// The configuration of a connector with the values of its variables, and the secrets in it.
+    pub(super) fn resolved(&self, raw: &Config, values: &Resolved) -> Result<(Config, Secrets), String> {
+        let providers = &self.config.common.providers;
+        secrets::check_size(raw, providers, values)?;
+        let config = secrets::resolve(raw, providers, values);
+
+        let keys = isolate(|| definition(class_of(&self.catalog, &config), &config));
+        let keys =
+            keys.map_err(|_| "The connector class has failed with an internal error. See the worker's log.")?;
+        let secrets = Mask::new(&keys, providers).secrets(&config, values);
+        Ok((config, secrets))
     }
 
     /// The configuration of the connector, and that of a task.
@@ -305,10 +391,17 @@ impl Coordinator {
         is_paused: bool,
     ) {
         let (providers, (connector, task)) = (&self.config.common.providers, self.configs_of(unit));
-        let [connector, config] =
-            [connector, task].map(|config| secrets::resolve(&config, providers, &values));
-        let mask = Mask::new(&definition(class_of(&self.catalog, &connector), &connector), providers);
-        let secrets = mask.secrets(&connector, &values);
+        let resolved =
+            secrets::check_size(&task, providers, &values).and_then(|()| self.resolved(&connector, &values));
+        let (connector, secrets) = match resolved {
+            Ok(resolved) => resolved,
+            Err(reason) => return self.fail(cx, unit, slot, &reason),
+        };
+        let config = secrets::resolve(&task, providers, &values);
+
+        if !slot.starts.is_zero() {
+            self.wake(cx, unit, self.config.common.probation_ms);
+        }
         let run = self.runs.start(cx, Owner::Unit(unit.clone()), secrets, |run| match unit.clone() {
             Unit::Connector(name) => Order::StartConnector { run, name, config: connector },
             Unit::Task(id) => Order::StartTask { run, id, connector, config, is_paused },
@@ -332,7 +425,10 @@ impl Coordinator {
     fn on_state(&mut self, cx: &mut Cx<'_>, unit: Unit, state: State) {
         let mut slot = self.slots.remove(&unit).expect("a run has a slot");
         match (state, &slot.phase) {
-            (State::Failed(_) | State::Stopped, Phase::Stopping(..)) => {
+            (ending @ (State::Failed(_) | State::Stopped | State::Panicked(_)), Phase::Stopping(..)) => {
+                if !matches!(ending, State::Panicked(_)) {
+                    slot.starts = Starts::default();
+                }
                 self.end_run(&unit, &mut slot);
                 self.touched.insert(connector_of(&unit).clone());
             }
@@ -343,6 +439,7 @@ impl Coordinator {
                 self.publish(cx, &unit, &mut slot, UnitState::Paused, None)
             }
             (State::Failed(trace), _) => self.fail(cx, &unit, &mut slot, &trace),
+            (State::Panicked(trace), _) => self.end_with_failure(cx, &unit, &mut slot, &trace),
             (State::Stopped, _) => self.fail(cx, &unit, &mut slot, "The run has ended unexpectedly"),
             _ => {}
         }
@@ -362,13 +459,25 @@ impl Coordinator {
         }
     }
 
+    /// An error that is reported in order does not count towards quarantine.
     fn fail(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot, trace: &str) {
-        let restart_at = self.config.restart_backoff_ms.map(|(first_ms, longest_ms)| {
-            if matches!(slot.phase, Phase::Running { since, .. } if since.after_ms(longest_ms) <= cx.now.monotonic) {
-                slot.failures = 0;
-            }
-            self.wake(cx, unit, (first_ms << slot.failures.min(31)).min(longest_ms))
+        slot.starts = Starts::default();
+        self.end_with_failure(cx, unit, slot, trace);
+    }
+
+    fn end_with_failure(&mut self, cx: &mut Cx<'_>, unit: &Unit, slot: &mut Slot, trace: &str) {
+        let (first_ms, longest_ms) =
+            (self.config.common.restart_backoff_ms, self.config.common.restart_backoff_max_ms);
+        if matches!(slot.phase, Phase::Running { since, .. } if since.after_ms(longest_ms.into()) <= cx.now.monotonic)
+        {
+            slot.failures = 0;
+        }
+        let restart_at = self.config.common.restarts.then(|| {
+            let backoff = Backoff::new(first_ms.min(longest_ms), longest_ms);
+            let delay_ms = backoff.delay_ms(slot.failures.saturating_add(1), cx.rng);
+            self.wake(cx, unit, delay_ms)
         });
+
         self.end_run(unit, slot);
         (slot.phase, slot.failures) = (Phase::Failed(restart_at), slot.failures.saturating_add(1));
         self.publish(cx, unit, slot, UnitState::Failed, Some(trace));

@@ -12,7 +12,7 @@ use klamm_wire::Str;
 pub(crate) use config_record::{ConfigRecord, Restart, SessionKey, properties};
 pub(crate) use configs::{Configs, Fencing};
 pub(crate) use setup::Setup;
-pub(crate) use statuses::{Status, StatusRecord, Statuses, UnitState, VERSION};
+pub(crate) use statuses::{Starts, Status, StatusRecord, Statuses, UnitState, VERSION};
 pub(crate) use topic::{Entry, Topic, TopicEvent};
 
 /// A connector's name in a key. The group protocol cannot carry a longer one.

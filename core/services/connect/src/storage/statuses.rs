@@ -46,6 +46,23 @@ pub(crate) struct Status {
     pub(crate) worker_id: Str,
     pub(crate) generation: i32,
     pub(crate) version: Option<Str>,
+    /// Kafka's workers ignore it.
+    #[serde(rename = "klamm_starts", default, skip_serializing_if = "Starts::is_zero")]
+    pub(crate) starts: Starts,
+}
+
+/// The starts of a unit in a row that have neither lasted for the probation nor ended in order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Starts {
+    pub(crate) count: u32,
+    /// The version of the connector's configuration that they had; 0 without any.
+    pub(crate) config_version: i64,
+}
+
+impl Starts {
+    pub(crate) fn is_zero(&self) -> bool {
+        self.count == 0
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,6 +162,7 @@ mod tests {
             worker_id: "w:1".into(),
             generation: 3,
             version: None,
+            starts: Starts::default(),
         };
         assert_eq!(StatusRecord::decode(&entry), Some(StatusRecord::Unit(task("a-b", 1), Some(status))));
     }
@@ -154,7 +172,8 @@ mod tests {
 
         #[test]
         fn any_name_and_trace_survive(name in "(a|-|1|:connector-){0,4}", trace: Option<String>, number in 0..9_u32) {
-            let status = Status { state: UnitState::Failed, trace, worker_id: "w".into(), generation: 1, version: None };
+            let starts = Starts { count: number, config_version: number.into() };
+            let status = Status { state: UnitState::Failed, trace, worker_id: "w".into(), generation: 1, version: None, starts };
             for record in [
                 StatusRecord::Unit(Unit::Connector(name.as_str().into()), Some(status)),
                 StatusRecord::Unit(task(&name, number), None),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use klamm_connect_api::{Config, Connector, ConnectorClass, ConnectorType, Cx, Error, Input};
 use klamm_service::{Metrics, Timestamp};
 
+use crate::budget::Budget;
 use crate::definition;
 use crate::job::{Guest, Job, Outbox, Stop};
 use crate::protocol::Report;
@@ -17,6 +18,9 @@ pub(crate) struct ConnectorJob {
     additions: Config,
     /// `None` if it is not enforced.
     tasks_max: Option<usize>,
+    budget: Budget,
+    /// The most tasks that the budget allows.
+    allowed: u32,
     is_stopping: bool,
 }
 
@@ -34,8 +38,13 @@ impl ConnectorJob {
             let topics = ["topics", "topics.regex"].into_iter().filter_map(|key| config.get_key_value(key));
             additions.extend(topics.map(|(key, value)| (key.clone(), value.clone())));
         }
+        // Many connectors use fewer tasks than they are offered. One more than is allowed reveals those that do not.
+        let allowed = settings.budget.tasks_max(config);
+        let offered = tasks_max.min(allowed + 1);
         Ok(Self {
-            guest: Guest::new(class.connector_with_access(cx, config, tasks_max, &settings.access)?),
+            budget: settings.budget,
+            allowed,
+            guest: Guest::new(class.connector_with_access(cx, config, offered, &settings.access)?),
             additions,
             tasks_max: values.boolean("tasks.max.enforce").then_some(tasks_max as usize),
             is_stopping: false,
@@ -61,6 +70,9 @@ impl Job for ConnectorJob {
             return Err(Error::new(format!(
                 "The connector has generated {count} tasks, but tasks.max is {most}"
             )));
+        }
+        if configs.len() > self.allowed as usize {
+            return Err(self.budget.too_many_tasks(self.allowed));
         }
         configs.iter_mut().for_each(|config| config.extend(self.additions.clone()));
         outbox.send(|run| Report::TaskConfigs(run, configs));

@@ -9,6 +9,7 @@ use klamm_connect_api::{
     Settings, Validator,
 };
 use klamm_connect_transforms::with_default_registry;
+use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
 
 use crate::clients::{self, Role};
 use crate::settings::{CONVERTERS, RunnerSettings};
@@ -288,7 +289,7 @@ fn sink_keys() -> Vec<ConfigKey> {
         topics("topics.regex", String, "A regular expression for the topics to consume.")
             .validator(Validator::Custom(check_pattern)),
         dead(DEAD_LETTER_TOPIC, String, "", "The topic for records that cannot be processed."),
-        replicas.validator(topics::REPLICATION_FACTOR),
+        replicas.validator(POSITIVE_OR_DEFAULT),
         dead(
             "errors.deadletterqueue.context.headers.enable",
             Boolean,

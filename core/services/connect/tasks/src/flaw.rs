@@ -17,6 +17,9 @@ pub enum Flaw {
     CommitsConsumed,
     /// A sink commits the offset of a dead letter that Kafka has not acknowledged.
     DeadLetterNotAwaited,
+
+    /// The panic of a connector or task ends its worker.
+    PanicEscapes,
 }
 
 impl Flaw {

@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+mod budget;
 mod clients;
 mod connector;
 mod definition;
@@ -24,8 +25,12 @@ mod source;
 mod tests;
 mod topics;
 
+#[doc(hidden)]
+pub use budget::Budget;
 pub use definition::{check_connector, connector_definition, is_common_key};
 pub use flaw::Flaw;
 pub use protocol::{Order, Report, Run, State, Unit};
+#[doc(hidden)]
+pub use runner::PANICKED;
 pub use runner::Runner;
 pub use settings::{ExactlyOnce, Mode, RunnerSettings};

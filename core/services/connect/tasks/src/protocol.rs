@@ -29,6 +29,8 @@ pub enum State {
     Failed(String),
     /// It has ended after [`Order::Stop`], or was abandoned at the timeout. No report follows.
     Stopped,
+    /// It has ended with a panic, which has this trace. No report follows.
+    Panicked(String),
 }
 
 /// From the coordinator to a runner. Configurations have their config providers resolved. An order for a run that has ended is

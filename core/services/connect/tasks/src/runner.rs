@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use klamm_connect_api::{Catalog, Config, ConnectorClass, ConnectorType, Cx, Error, Input, TaskId};
-use klamm_service::{Event, Metrics, Timestamp, earliest};
+use klamm_service::{Event, Metrics, Timestamp, earliest, isolate};
 use klamm_wire::Str;
 
 use crate::connector::ConnectorJob;
 use crate::definition;
+use crate::flaw::Flaw;
 use crate::job::{Job, Launch, Outbox, Stop};
 use crate::operation::{Operation, Request};
 use crate::protocol::{Order, Report, Run, State, Unit};
@@ -17,13 +18,15 @@ use crate::settings::RunnerSettings;
 use crate::sink::SinkJob;
 use crate::source::SourceJob;
 
+/// The event for the panic of a run, with the field `reason`.
+pub const PANICKED: &str = "a connector or task has panicked";
 /// Below the 90 seconds after which Kafka's workers give up a REST request.
 const OPERATION_TIMEOUT_MS: i64 = 80_000;
 
 /// Runs connectors, tasks and operations on offsets. A worker has one on each of its threads.
 ///
 /// The worker calls [`Runner::drive`] with each input, then gives its orders, and then takes all reports. Each run does a bounded
-/// amount of work for one input, and asks for a `Wake` if it has more.
+/// amount of work for one input, and asks for a `Wake` if it has more. A panic ends the run in which it happens, and no other.
 #[derive(Clone, Debug)]
 pub struct Runner {
     settings: Arc<RunnerSettings>,
@@ -87,17 +90,78 @@ impl Runner {
     /// input is left unchanged.
     pub fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
         if let Some(run) = self.routes.on_input(input) {
-            self.deliver(cx, run, std::mem::replace(input, Input::Wake));
+            let input = std::mem::replace(input, Input::Wake);
+            self.isolated(cx, run, |runner, cx| runner.deliver(cx, run, input));
         } else if matches!(input, Input::Wake) {
             let due = self.deadlines.iter().take_while(|(at, _)| *at <= cx.now.monotonic);
             for run in due.map(|(_, run)| *run).collect::<Vec<_>>() {
-                self.deliver(cx, run, Input::Wake);
+                self.isolated(cx, run, |runner, cx| runner.deliver(cx, run, Input::Wake));
             }
         }
     }
 
     /// Executes an order of the coordinator.
     pub fn order(&mut self, cx: &mut Cx<'_>, order: Order) {
+        let run = match &order {
+            Order::StartConnector { run, .. }
+            | Order::StartTask { run, .. }
+            | Order::Pause(run, _)
+            | Order::Proceed(run)
+            | Order::Stop(run)
+            | Order::Fence { run, .. }
+            | Order::ReadOffsets { run, .. }
+            | Order::AlterOffsets { run, .. } => *run,
+        };
+        self.isolated(cx, run, |runner, cx| runner.execute(cx, order));
+    }
+
+    /// The oldest report that the worker has not taken. Until it has taken all, [`Runner::next_deadline`] is in the past.
+    pub fn report(&mut self) -> Option<Report> {
+        self.reports.pop_front()
+    }
+
+    /// When to deliver [`Input::Wake`].
+    pub fn next_deadline(&self) -> Option<Timestamp> {
+        if self.reports.is_empty() { self.deadlines.first().map(|(at, _)| *at) } else { Some(Timestamp(0)) }
+    }
+
+    /// Whether all runs have ended.
+    pub fn is_idle(&self) -> bool {
+        self.slots.is_empty()
+    }
+
+    /// Reports the metrics of the tasks, of their clients, and those that connectors define.
+    pub fn metrics(&self, into: &mut Metrics) {
+        // A run whose metrics panic has not changed, and keeps running.
+        self.slots.values().for_each(|slot| _ = isolate(|| slot.job.get().metrics(into)));
+    }
+
+    /// Does work for one run. After a panic the run is dropped without a last commit, because its state cannot be trusted.
+    fn isolated(&mut self, cx: &mut Cx<'_>, run: Run, work: impl FnOnce(&mut Self, &mut Cx<'_>)) {
+        if Flaw::PanicEscapes.is_on(self.settings.flaw) {
+            return work(self, cx);
+        }
+        let first = cx.effects.len();
+        let Err(panic) = isolate(|| work(self, cx)) else { return };
+
+        // The run may have opened clients and calls that are not noted yet.
+        self.routes.on_effects(run, &cx.effects[first..]);
+        self.routes.close(cx, run);
+        self.deadlines.retain(|(_, due)| *due != run);
+        let (slot, event) = (self.slots.remove(&run), Event::error(PANICKED).with("reason", panic.message()));
+        cx.observe(slot.iter().fold(event, |event, slot| about(event, &slot.unit)));
+
+        let is_operation = slot.as_ref().is_some_and(|slot| matches!(slot.job, AnyJob::Operation(_)));
+        self.reports.push_back(match is_operation {
+            true => Report::Done(run, Err((500, panic.to_string()))),
+            false => {
+                Report::State(run, State::Panicked(format!("java.lang.InternalError: {}", panic.message())))
+            }
+        });
+        _ = isolate(|| drop(slot));
+    }
+
+    fn execute(&mut self, cx: &mut Cx<'_>, order: Order) {
         match order {
             Order::StartConnector { run, name, config } => {
                 self.start(cx, run, Unit::Connector(name), |runner, cx| {
@@ -130,26 +194,6 @@ impl Runner {
         }
     }
 
-    /// The oldest report that the worker has not taken. Until it has taken all, [`Runner::next_deadline`] is in the past.
-    pub fn report(&mut self) -> Option<Report> {
-        self.reports.pop_front()
-    }
-
-    /// When to deliver [`Input::Wake`].
-    pub fn next_deadline(&self) -> Option<Timestamp> {
-        if self.reports.is_empty() { self.deadlines.first().map(|(at, _)| *at) } else { Some(Timestamp(0)) }
-    }
-
-    /// Whether all runs have ended.
-    pub fn is_idle(&self) -> bool {
-        self.slots.is_empty()
-    }
-
-    /// Reports the metrics of the tasks, of their clients, and those that connectors define.
-    pub fn metrics(&self, into: &mut Metrics) {
-        self.slots.values().for_each(|slot| slot.job.get().metrics(into));
-    }
-
     fn class(&self, config: &Config) -> Result<Arc<dyn ConnectorClass>, Error> {
         let name = config.get("connector.class").map_or("", |name| name.trim());
         self.catalog.find(name).cloned().ok_or_else(|| {
@@ -165,12 +209,14 @@ impl Runner {
         &self,
         cx: &mut Cx<'_>,
         id: TaskId,
-        connector: Config,
-        config: Config,
+        mut connector: Config,
+        mut config: Config,
         is_paused: bool,
     ) -> Result<AnyJob, Error> {
         let class = self.class(&connector)?;
         let values = definition::parse(&self.settings, &*class, &connector)?;
+        self.settings.budget.confine(&mut connector);
+        self.settings.budget.confine(&mut config);
         let launch = Launch { settings: self.settings.clone(), class, id, connector, values, config };
         Ok(match launch.class.connector_type() {
             ConnectorType::Source => AnyJob::Source(Box::new(SourceJob::new(cx, launch, is_paused))),
@@ -179,21 +225,26 @@ impl Runner {
     }
 
     fn operate(&mut self, cx: &mut Cx<'_>, run: Run, name: Str, config: &Config, request: Request) {
-        let class = self.class(config);
-        match class.and_then(|class| request.check(&self.settings, &*class, config).map(|()| class)) {
-            Ok(class) => self.start(cx, run, Unit::Connector(name.clone()), |runner, cx| {
-                let operation = Operation::new(
-                    cx,
-                    runner.settings.clone(),
-                    class.connector_type(),
-                    name,
-                    config,
-                    request,
-                );
-                Ok(AnyJob::Operation(Box::new(operation)))
-            }),
-            Err(error) => self.reports.push_back(Report::Done(run, Err((400, error.message)))),
-        }
+        let prepare = || {
+            let class = self.class(config)?;
+            request.check(&self.settings, &*class, config)?;
+            Ok::<_, Error>(class.connector_type())
+        };
+        let kind = match isolate(prepare) {
+            Ok(Ok(kind)) => kind,
+            Ok(Err(error)) => return self.reports.push_back(Report::Done(run, Err((400, error.message)))),
+            Err(panic) => return self.reports.push_back(Report::Done(run, Err((500, panic.to_string())))),
+        };
+        self.start(cx, run, Unit::Connector(name.clone()), |runner, cx| {
+            Ok(AnyJob::Operation(Box::new(Operation::new(
+                cx,
+                runner.settings.clone(),
+                kind,
+                name,
+                config,
+                request,
+            ))))
+        });
     }
 
     fn start(

@@ -7,11 +7,13 @@ use klamm_connect_api::client::with_prefix;
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
 use klamm_connect_transforms::{DEFAULT_REGISTRY, with_default_registry};
 use klamm_service::DEFAULT_CLUSTER;
+use klamm_service::config::Typed as _;
+use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
 use klamm_wire::Str;
 
+use crate::budget::Budget;
 use crate::clients::{self, Role};
 use crate::flaw::Flaw;
-use crate::topics::{PARTITIONS, REPLICATION_FACTOR};
 
 pub(crate) const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.converter"];
 const POLICY: &str = "connector.client.config.override.policy";
@@ -54,6 +56,8 @@ pub struct RunnerSettings {
     pub access: Access,
     /// An injected bug.
     pub flaw: Option<Flaw>,
+    #[doc(hidden)]
+    pub budget: Budget,
     pub(crate) properties: Config,
     pub(crate) group_id: Str,
     pub(crate) offsets: WorkerOffsets,
@@ -100,6 +104,7 @@ impl RunnerSettings {
             )
             .key(key(POLICY, String, "Which client properties connectors may override.").default("All"))
             .key(key(ALLOWLIST, List, "The properties that the policy Allowlist allows."));
+        let common = Budget::definition().keys().iter().cloned().fold(common, ConfigDef::key);
         if mode == Mode::Standalone {
             return common.key(name(OFFSETS_FILE, "The file for source offsets."));
         }
@@ -110,8 +115,8 @@ impl RunnerSettings {
         common
             .key(name("group.id", "The name of the Connect cluster."))
             .key(name(OFFSETS_TOPIC, "The topic for source offsets."))
-            .key(partitions.default("25").validator(PARTITIONS))
-            .key(replicas.default("3").validator(REPLICATION_FACTOR))
+            .key(partitions.default("25").validator(POSITIVE_OR_DEFAULT))
+            .key(replicas.default("3").validator(POSITIVE_OR_DEFAULT))
             .key(exactly_once.default("disabled").validator(Validator::OneOf(&[
                 "disabled",
                 "preparing",
@@ -141,6 +146,7 @@ impl RunnerSettings {
             cluster: DEFAULT_CLUSTER.into(),
             access: Access::default(),
             flaw: None,
+            budget: Budget::from_config(properties)?,
             properties: properties.clone(),
             group_id: is_distributed.then(|| values.text("group.id")).flatten().unwrap_or_default().into(),
             offsets: worker_offsets(properties, &values, mode),

@@ -7,7 +7,7 @@ use klamm_connect_api::{
     Call, Catalog, Config, ConfigDef, Connector, ConnectorClass, ConnectorType, Cx, Error, Input, Machine,
     Payload, Settings, Task, TaskContext, TaskId,
 };
-use klamm_service::{Effect, Environment, Instance, MemoryStore, Now, Rng, Timestamp};
+use klamm_service::{CallError, Effect, Environment, Instance, MemoryStore, Now, Rng, Timestamp};
 
 use crate::errors::ErrorPolicy;
 use crate::topics::CreationRules;
@@ -50,6 +50,10 @@ impl Machine for StubbornConnector {
     fn handle(&mut self, cx: &mut Cx<'_>, input: Input) -> Result<(), Error> {
         match input {
             Input::Start | Input::Stop => _ = cx.call(Payload::new(())),
+            Input::Reply(_, Err(_)) => {
+                cx.call(Payload::new(()));
+                panic!("a bug")
+            }
             Input::Reply(..) => self.0 = Some(vec![Config::new(); 2]),
             _ => {}
         }
@@ -148,6 +152,25 @@ fn a_connector_with_too_many_tasks_fails() {
     assert!(
         matches!(&host.wait().1[..], [Report::State(_, State::Failed(trace))] if trace.contains("tasks.max is 1"))
     );
+}
+
+#[test]
+fn a_panic_ends_one_run_and_cancels_its_calls() {
+    let mut host = Host::new();
+    host.start(Run(1), "topics=t tasks.max=2");
+    let (effects, _) =
+        host.order(Order::StartConnector { run: Run(2), name: "d".into(), config: connector("topics=t") });
+    let [Effect::Call(id, _)] = effects[..] else { panic!("{effects:?}") };
+
+    let mut refusal = Input::Reply(id, Err(CallError::Refused("no".into())));
+    let (effects, reports) = host.step(|runner, cx| runner.drive(cx, &mut refusal));
+    assert!(
+        matches!(&effects[..], [Effect::Call(made, _), Effect::Cancel(id), Effect::Observe(_)] if made == id)
+    );
+    assert_eq!(reports, [Report::State(Run(2), State::Panicked("java.lang.InternalError: a bug".into()))]);
+
+    host.order(Order::Stop(Run(1)));
+    assert_eq!(host.wait().1, [Report::State(Run(1), State::Stopped)]);
 }
 
 #[test]

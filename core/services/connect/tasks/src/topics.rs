@@ -8,6 +8,7 @@ use klamm_client::admin::{
 use klamm_connect_api::client::with_prefix;
 use klamm_connect_api::{Config, ConfigDef, ConfigKey, ConfigType, Cx, Error, Input, Validator};
 use klamm_connect_transforms::java::Regex;
+use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
 use klamm_service::{Client, Event, Timestamp, earliest};
 use klamm_wire::{ErrorCode, Str};
 
@@ -15,15 +16,8 @@ use crate::clients::{Endpoint, check_authentication};
 
 pub(crate) const PREFIX: &str = "topic.creation.";
 pub(crate) const GROUPS: &str = "topic.creation.groups";
-pub(crate) const PARTITIONS: Validator = Validator::Custom(positive_or_default);
-pub(crate) const REPLICATION_FACTOR: Validator = Validator::Custom(positive_or_default);
 const GROUP_KEYS: [&str; 4] = ["include", "exclude", "replication.factor", "partitions"];
 const RETRY_MS: i64 = 1_000;
-
-fn positive_or_default(text: &str) -> Result<(), String> {
-    let is_valid = text.parse().is_ok_and(|number: i32| number == -1 || number > 0);
-    if is_valid { Ok(()) } else { Err("Value must be positive, or -1 for the broker's default".into()) }
-}
 
 fn patterns(list: &str) -> Result<Vec<Regex>, String> {
     let items = list.split(',').map(str::trim).filter(|item| !item.is_empty());
@@ -56,8 +50,8 @@ pub(crate) fn define(definition: ConfigDef, connector: &Config) -> ConfigDef {
         definition
             .key(list("include", "Regular expressions for the topics of this group."))
             .key(list("exclude", "Regular expressions for topics that are not in this group."))
-            .key(count(replicas.validator(REPLICATION_FACTOR)))
-            .key(count(partitions.validator(PARTITIONS)))
+            .key(count(replicas.validator(POSITIVE_OR_DEFAULT)))
+            .key(count(partitions.validator(POSITIVE_OR_DEFAULT)))
     })
 }
 

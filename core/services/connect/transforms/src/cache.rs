@@ -6,6 +6,10 @@ use std::fmt;
 use klamm_connect_api::{Error, Schema};
 use klamm_wire::Str;
 
+use crate::budget::{TOPIC_BYTES_MAX, schema_bytes};
+
+/// The sizes of the schemas in one cache: enough for the change events of a thousand tables with 25 columns.
+const SCHEMA_BYTES_MAX: usize = 16 << 20;
 /// The entries of one cache. A full cache is emptied.
 pub(crate) const ENTRIES: usize = 1_000;
 
@@ -16,11 +20,12 @@ pub struct SchemaCache<T> {
     /// By address. An entry keeps its schema alive, so no other schema can have that address.
     positions: BTreeMap<usize, usize>,
     latest: usize,
+    bytes: usize,
 }
 
 impl<T> Default for SchemaCache<T> {
     fn default() -> Self {
-        Self { entries: Vec::new(), positions: BTreeMap::new(), latest: 0 }
+        Self { entries: Vec::new(), positions: BTreeMap::new(), latest: 0, bytes: 0 }
     }
 }
 
@@ -35,9 +40,11 @@ impl<T> SchemaCache<T> {
             self.latest = *position;
         } else if self.entries.get(self.latest).is_none_or(|(latest, _)| latest != schema) {
             let derived = derive()?;
-            if self.entries.len() == ENTRIES {
+            let bytes = schema_bytes(schema);
+            if self.entries.len() == ENTRIES || self.bytes + bytes > SCHEMA_BYTES_MAX {
                 *self = Self::default();
             }
+            self.bytes += bytes;
             self.latest = self.entries.len();
             self.positions.insert(address, self.latest);
             self.entries.push((schema.clone(), derived));
@@ -62,6 +69,10 @@ impl<T: Clone> TopicCache<T> {
             return Ok(known.clone());
         }
         let derived = derive()?;
+        // A router may be given the text of a field.
+        if topic.len() > TOPIC_BYTES_MAX {
+            return Ok(derived);
+        }
         if self.0.len() == ENTRIES {
             self.0.clear();
         }
@@ -87,6 +98,17 @@ mod tests {
         for version in 2..10 * ENTRIES as i32 {
             assert_eq!(cache.get(&versioned(version), || Ok(version)), Ok(&version));
             assert!(cache.entries.len() <= ENTRIES);
+        }
+    }
+
+    #[test]
+    fn large_schemas_fill_a_cache_sooner() {
+        let doc = Str::from("x".repeat(SCHEMA_BYTES_MAX / 4));
+        let mut cache = SchemaCache::default();
+        for version in 0..10 {
+            let schema = Schema::new(Kind::Int8).with_doc(Some(doc.clone())).with_version(Some(version));
+            assert_eq!(cache.get(&schema, || Ok(version)), Ok(&version));
+            assert!(cache.entries.len() < 4);
         }
     }
 }

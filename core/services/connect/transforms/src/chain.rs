@@ -2,6 +2,7 @@
 
 use klamm_connect_api::{Config, ConfigError, ConfigKey, ConfigType, Error, Record};
 
+use crate::budget::{Growth, record_bytes};
 use crate::failure::{Failure, Stage};
 use crate::plugin::{Class, Part};
 use crate::predicate::{self, Predicate};
@@ -45,10 +46,14 @@ impl Chain {
     /// that is filtered out.
     ///
     /// # Errors
-    /// A transform cannot process the record. Such a failure is never retriable.
+    /// A transform cannot process the record, or makes it too large. Such a failure is never retriable.
     pub fn apply(&mut self, mut record: Record, offset: Option<i64>) -> Result<Option<Record>, Failure> {
+        let original_bytes = if self.is_empty() { 0 } else { record_bytes(&record) };
         for step in &mut self.steps {
-            match step.apply(&mut record, offset) {
+            let checked = step.apply(&mut record, offset).and_then(|outcome| {
+                Growth::default().add(record_bytes(&record).saturating_sub(original_bytes)).map(|()| outcome)
+            });
+            match checked {
                 Ok(Outcome::Keep) => {}
                 Ok(Outcome::Drop) => return Ok(None),
                 Err(mut error) => {

@@ -9,6 +9,7 @@
 
 #![forbid(unsafe_code)]
 
+mod budget;
 mod cache;
 mod chain;
 mod converter;
@@ -24,6 +25,8 @@ mod tests;
 mod transform;
 mod validation;
 
+#[doc(hidden)]
+pub use budget::record_bytes;
 pub use cache::SchemaCache;
 pub use chain::Chain;
 pub use converter::{Converters, DEFAULT_REGISTRY, Encoded, PlainJson, with_default_registry};

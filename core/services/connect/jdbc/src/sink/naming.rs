@@ -8,6 +8,8 @@ use klamm_wire::Str;
 
 use crate::connection::{Vendor, invalid};
 
+/// More than any server takes for a database, a schema and a table together.
+const EXPANDED_BYTES_MAX: usize = 1_024;
 const TOPIC: &str = "${topic}";
 const SOURCE: &str = "${source.";
 const MAPPING: &str = "topics.to.tables.mapping";
@@ -118,6 +120,9 @@ impl Naming {
             name += &rest[..start];
             name += &if is_debezium { value.replace('.', "_") } else { value.to_string() };
             rest = &rest[end..];
+            if name.len() > EXPANDED_BYTES_MAX {
+                return Err(format!("The table name has more than {EXPANDED_BYTES_MAX} bytes"));
+            }
         }
         name += rest;
         Ok(if self.normalizes { name.replace(|it: char| !it.is_ascii_alphanumeric(), "_") } else { name })

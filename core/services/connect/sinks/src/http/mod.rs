@@ -157,8 +157,9 @@ impl Destination for Http {
         let body = self.body(record)?;
         let url = self.url.fill(record).map_err(|error| self.refusal(error))?;
         let headers = self.forwarded(record).map_err(|error| self.refusal(error))?;
-        let bytes =
-            body.as_ref().map_or(0, Bytes::len) + headers.iter().map(|(_, value)| value.len()).sum::<usize>();
+        let framed = body.as_ref().map_or(0, |body| body.len() + self.framing.separator.len());
+        let header_bytes: usize = headers.iter().map(|(_, value)| value.len()).sum();
+        let bytes = framed + header_bytes + self.url.own_bytes(&url);
         Ok((Message { url, headers, body }, bytes))
     }
 

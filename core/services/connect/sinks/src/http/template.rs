@@ -5,6 +5,9 @@ use klamm_service::http::Uri;
 
 use crate::{values, web};
 
+/// The longest that `Uri` takes.
+const URL_BYTES_MAX: usize = 65_534;
+
 #[derive(Clone, Debug)]
 pub(super) struct Template {
     /// With `x` for each variable.
@@ -31,6 +34,11 @@ impl Template {
         Ok(Self { sample: web::url(key, &sample)?, start, variables })
     }
 
+    /// The memory of a result of [`Template::fill`]. Without variables, all records share one URL.
+    pub(super) fn own_bytes(&self, url: &Uri) -> usize {
+        url.path_and_query().filter(|_| !self.variables.is_empty()).map_or(0, |path| path.as_str().len())
+    }
+
     pub(super) fn fill(&self, record: &Record) -> Result<Uri, Error> {
         if self.variables.is_empty() {
             return Ok(self.sample.clone());
@@ -45,6 +53,9 @@ impl Template {
                 )));
             }
             url.extend([&*value, rest]);
+            if url.len() > URL_BYTES_MAX {
+                return Err(Error::data(format!("The record's URL has more than {URL_BYTES_MAX} bytes")));
+            }
         }
         url.parse().map_err(|error| Error::data(format!("The record's URL is invalid: {error}")))
     }

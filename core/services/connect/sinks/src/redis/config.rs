@@ -13,6 +13,9 @@ use super::commands::{Encoder, Structure};
 use crate::calls::RedisServer;
 use crate::class::Dialect;
 
+/// With topic names in the place of `${topic}`, a prefix has at most 32 times as many.
+const KEY_PREFIX_BYTES_MAX: usize = 1_024;
+
 const PORT: u16 = 6379;
 const TYPES: &[&str] = &["STREAM", "HASH", "JSON", "STRING", "LIST", "SET", "ZSET", "TIMESERIES"];
 const COMMANDS: &[&str] =
@@ -124,6 +127,12 @@ fn redis(config: &Config, access: &Access) -> Result<Redis, ConfigError> {
         separator: settings.text("redis.separator").unwrap_or_default().to_owned(),
         ttl_seconds: settings.count("redis.key.ttl"),
     };
+    // Each record gets a copy of both.
+    if encoder.keyspace.len() + encoder.separator.len() > KEY_PREFIX_BYTES_MAX {
+        let message =
+            format!("redis.keyspace and redis.separator may have {KEY_PREFIX_BYTES_MAX} bytes together");
+        return Err(ConfigError::new("redis.keyspace", message));
+    }
     let replicas = Some((settings.count("redis.wait.replicas"), settings.count("redis.wait.timeout")))
         .filter(|it| it.0 > 0);
     Ok(Redis::new(key, server, encoder, settings.boolean("redis.multiexec"), replicas))

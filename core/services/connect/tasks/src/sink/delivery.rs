@@ -6,13 +6,14 @@ use std::task::Poll;
 use klamm_client::consumer::ConsumerRecord;
 use klamm_common::types::TopicPartition;
 use klamm_connect_api::{Cx, Error, Input, Record, SinkProgress, SinkRecord, SinkTask, Task};
-use klamm_connect_transforms::{Chain, Converters, Failure};
+use klamm_connect_transforms::{Chain, Converters, Failure, record_bytes};
 use klamm_service::{Metrics, Timestamp, earliest};
 use klamm_wire::Str;
 
 use super::dead_letters::DeadLetters;
 use super::describe;
 use super::positions::Positions;
+use crate::budget::Budget;
 use crate::clients::Endpoints;
 use crate::errors::{ErrorPolicy, Problem};
 
@@ -32,6 +33,7 @@ pub(super) struct Delivery {
     /// The first of them waits for a converter or a retry.
     is_waiting: bool,
     used: TopicUse,
+    budget: Budget,
 
     read_count: u64,
     sent_count: u64,
@@ -56,6 +58,7 @@ impl Delivery {
             inbox: VecDeque::new(),
             is_waiting: false,
             used: TopicUse::default(),
+            budget: settings.budget,
 
             read_count: 0,
             sent_count: 0,
@@ -91,6 +94,11 @@ impl Delivery {
 
     pub(super) fn is_drained(&self) -> bool {
         self.inbox.is_empty()
+    }
+
+    /// Whether the originals that are kept for dead letters have used up the budget. Only a flush releases them.
+    pub(super) fn needs_flush(&self) -> bool {
+        self.positions.original_bytes() >= self.budget.task_bytes
     }
 
     pub(super) fn has_dead_letters_in_flight(&self) -> bool {
@@ -174,6 +182,7 @@ impl Delivery {
         !self.inbox.is_empty()
             && self.errors.next_deadline().is_none()
             && self.has_room()
+            && !self.needs_flush()
             && self.task.is_running()
             && self.task.machine().is_ready()
     }
@@ -184,12 +193,14 @@ impl Delivery {
 
     fn convert(&mut self, cx: &mut Cx<'_>, into: &mut Vec<SinkRecord>) -> Result<(), Error> {
         self.is_waiting = false;
+        let mut bytes = 0;
         for _ in 0..RECORDS_PER_TURN {
             let Some(consumed) = self.inbox.pop_front() else { break };
             let is_delivered = match self.decode(cx, &consumed) {
                 Ok(Poll::Ready(record)) => {
                     let (TopicPartition { topic, partition }, offset) =
                         (&consumed.partition, consumed.offset);
+                    bytes += record.as_ref().map_or(0, record_bytes);
                     record
                         .map(|record| into.push(SinkRecord::new(record, topic.clone(), *partition, offset)))
                         .is_some()
@@ -212,7 +223,7 @@ impl Delivery {
             };
             self.errors.reset();
             self.positions.on_processed(consumed, is_delivered);
-            if !is_delivered && !self.has_room() {
+            if (!is_delivered && !self.has_room()) || bytes >= self.budget.batch_bytes() {
                 break;
             }
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use klamm_client::consumer::ConsumerRecord;
 use klamm_common::types::TopicPartition;
+use klamm_service::Bytes;
 
 use crate::flaw::Flaw;
 
@@ -40,6 +41,8 @@ pub(super) struct Positions {
     /// The offsets that the current flush waits for.
     awaited: BTreeMap<TopicPartition, i64>,
     keeps_originals: bool,
+    /// The size of all originals.
+    original_bytes: usize,
     flaw: Option<Flaw>,
 }
 
@@ -53,15 +56,23 @@ impl Positions {
     }
 
     pub(super) fn assign(&mut self, partitions: &[TopicPartition]) {
-        self.assigned.extend(partitions.iter().map(|name| (name.clone(), Position::default())));
+        for name in partitions {
+            let replaced = self.assigned.insert(name.clone(), Position::default()).unwrap_or_default();
+            self.original_bytes -= replaced.originals.iter().map(consumed_bytes).sum::<usize>();
+        }
     }
 
     pub(super) fn release(&mut self, partitions: &[TopicPartition]) {
         for name in partitions {
-            self.assigned.remove(name);
+            let originals = self.assigned.remove(name).map(|position| position.originals).unwrap_or_default();
+            self.original_bytes -= originals.iter().map(consumed_bytes).sum::<usize>();
             self.changed.remove(name);
             self.awaited.remove(name);
         }
+    }
+
+    pub(super) fn original_bytes(&self) -> usize {
+        self.original_bytes
     }
 
     pub(super) fn has_changed(&self) -> bool {
@@ -72,7 +83,8 @@ impl Positions {
         let Some(position) = self.assigned.get_mut(&record.partition) else { return };
         if record.offset < position.processed {
             // The consumer's position was out of range, and has been reset.
-            *position = Position::default();
+            self.original_bytes -=
+                std::mem::take(position).originals.iter().map(consumed_bytes).sum::<usize>();
             self.awaited.remove(&record.partition);
         }
         if !std::mem::replace(&mut position.is_changed, true) {
@@ -85,6 +97,7 @@ impl Positions {
             }
             position.delivered = record.offset + 1;
             if self.keeps_originals {
+                self.original_bytes += consumed_bytes(&record);
                 position.originals.push_back(record);
             }
         }
@@ -94,7 +107,8 @@ impl Positions {
         let Some(position) = self.assigned.get_mut(name) else { return };
         position.durable = offset.min(position.delivered).max(position.durable);
         let obsolete = position.originals.partition_point(|record| record.offset < position.durable);
-        position.originals.drain(..obsolete);
+        self.original_bytes -=
+            position.originals.drain(..obsolete).map(|record| consumed_bytes(&record)).sum::<usize>();
         self.check_awaited(name);
     }
 
@@ -166,6 +180,13 @@ impl Positions {
             self.awaited.remove(name);
         }
     }
+}
+
+fn consumed_bytes(record: &ConsumerRecord) -> usize {
+    let bytes = |part: &Option<Bytes>| part.as_ref().map_or(0, Bytes::len);
+    let headers: usize =
+        record.headers.iter().map(|header| size_of_val(header) + header.0.len() + bytes(&header.1)).sum();
+    size_of_val(record) + bytes(&record.key) + bytes(&record.value) + headers
 }
 
 #[cfg(test)]

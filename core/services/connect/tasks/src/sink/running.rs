@@ -237,6 +237,9 @@ impl Running {
             self.flush_at = None;
             return Ok(());
         }
+        if self.delivery.needs_flush() {
+            return self.flush(cx);
+        }
         let at = *self.flush_at.get_or_insert(cx.now.monotonic.after_ms(self.flush_interval_ms));
         if at <= cx.now.monotonic {
             if self.delivery.task.machine().flushes_at_interval() {

@@ -13,6 +13,7 @@ use klamm_schema_client::{Choice, Error as ClientError, Registry, SchemaText, Wr
 use klamm_service::Timestamp;
 use klamm_wire::Str;
 
+use crate::budget::{Growth, value_bytes};
 use crate::cache::{self, SchemaCache};
 use crate::converter::registry_options::{ENHANCED_AVRO, Options};
 use crate::plugin::Part;
@@ -79,7 +80,10 @@ impl Registered {
             Ok(writer) => writer,
             Err(error) => return pending_or(error),
         };
-        let filled = derived.has_defaults.then(|| with_defaults(schema, &data.value));
+        let filled = derived
+            .has_defaults
+            .then(|| with_defaults(schema, &data.value, &mut Growth::default()))
+            .transpose()?;
         let mut out = Vec::with_capacity(128);
         writer.write_frame(&mut out);
         writer.codec.encode(schema, filled.as_ref().unwrap_or(&data.value), &mut out).map_err(Error::data)?;
@@ -172,18 +176,26 @@ fn contains(schema: &Schema, test: &impl Fn(&Schema) -> bool) -> bool {
         }
 }
 
-fn with_defaults(schema: &Schema, value: &Value) -> Value {
-    match (schema.kind(), value) {
-        (_, Value::Null) => schema.default_value().cloned().unwrap_or_default(),
-        (Kind::Array(element), Value::Array(elements)) => {
-            Value::Array(elements.iter().map(|it| with_defaults(element, it)).collect())
+fn with_defaults(schema: &Schema, value: &Value, growth: &mut Growth) -> Result<Value, Error> {
+    Ok(match (schema.kind(), value) {
+        (_, Value::Null) => {
+            growth.add(schema.default_value().map_or(0, value_bytes))?;
+            schema.default_value().cloned().unwrap_or_default()
         }
-        (Kind::Map(_, values), Value::Map(entries)) => Value::Map(
-            entries.iter().map(|(key, value)| (key.clone(), with_defaults(values, value))).collect(),
-        ),
-        (Kind::Struct(fields), Value::Struct(values)) if fields.len() == values.len() => Value::Struct(
-            fields.iter().zip(values).map(|(field, value)| with_defaults(&field.schema, value)).collect(),
-        ),
+        (Kind::Array(element), Value::Array(elements)) => {
+            let filled = elements.iter().map(|value| with_defaults(element, value, growth));
+            Value::Array(filled.collect::<Result<_, _>>()?)
+        }
+        (Kind::Map(_, values), Value::Map(entries)) => {
+            let filled =
+                entries.iter().map(|(key, value)| Ok((key.clone(), with_defaults(values, value, growth)?)));
+            Value::Map(filled.collect::<Result<_, Error>>()?)
+        }
+        (Kind::Struct(fields), Value::Struct(values)) if fields.len() == values.len() => {
+            let filled =
+                fields.iter().zip(values).map(|(field, value)| with_defaults(&field.schema, value, growth));
+            Value::Struct(filled.collect::<Result<_, _>>()?)
+        }
         _ => value.clone(),
-    }
+    })
 }

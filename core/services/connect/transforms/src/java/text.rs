@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use klamm_connect_api::{Data, Error, Kind, Schema, Value};
 
+use crate::budget::{ENCODED_BYTES_MAX, too_long};
 use crate::java::{DAY_MS, DateFormat, number};
 
 pub(crate) static ISO_DATE: LazyLock<DateFormat> = LazyLock::new(|| pattern("yyyy-MM-dd"));
@@ -59,6 +60,9 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn value(&mut self, schema: Option<&Schema>, value: &Value, is_nested: bool) -> Result<(), Error> {
+        if self.out.len() > ENCODED_BYTES_MAX {
+            return Err(Error::data(too_long()));
+        }
         match value {
             Value::Null => self.push("null"),
             Value::Boolean(flag) => self.push(if *flag { "true" } else { "false" }),

@@ -5,6 +5,7 @@ use std::mem;
 use klamm_connect_api::{ConfigDef, Data, Error, Field, Kind, Schema, Settings, Value};
 use klamm_wire::Str;
 
+use crate::budget::Growth;
 use crate::cache::SchemaCache;
 use crate::entries::{self, Entries};
 use crate::java::text;
@@ -29,7 +30,7 @@ impl DataTransform for Flatten {
     }
 
     fn apply(&mut self, data: &mut Data) -> Result<(), Error> {
-        let names = Names(&self.delimiter);
+        let mut names = Names { delimiter: &self.delimiter, growth: Growth::default() };
         match &data.schema {
             _ if data.value.is_null() => {}
             None => {
@@ -55,20 +56,27 @@ impl DataTransform for Flatten {
 }
 
 /// Joins names with a delimiter.
-#[derive(Clone, Copy)]
-struct Names<'a>(&'a str);
+struct Names<'a> {
+    delimiter: &'a str,
+    /// Each field repeats the names of its parents.
+    growth: Growth,
+}
 
 impl Names<'_> {
-    fn join(self, prefix: &str, name: &Str) -> Str {
-        if prefix.is_empty() { name.clone() } else { [prefix, self.0, name].concat().into() }
+    fn join(&mut self, prefix: &str, name: &Str) -> Result<Str, Error> {
+        if prefix.is_empty() {
+            return Ok(name.clone());
+        }
+        self.growth.add(prefix.len() + self.delimiter.len())?;
+        Ok([prefix, self.delimiter, name].concat().into())
     }
 
-    fn add_entries(self, flat: &mut Entries, prefix: &str, nested: Entries) -> Result<(), Error> {
+    fn add_entries(&mut self, flat: &mut Entries, prefix: &str, nested: Entries) -> Result<(), Error> {
         for (key, value) in nested {
             let Value::String(name) = key else {
                 return Err(Error::data("the keys of a map must be strings"));
             };
-            let name = self.join(prefix, &name);
+            let name = self.join(prefix, &name)?;
             if text::millis(&value).is_some() || matches!(value, Value::Decimal(_) | Value::Struct(_)) {
                 return Err(Error::data(format!(
                     "field {name}: a value of type {} needs a schema",
@@ -84,9 +92,9 @@ impl Names<'_> {
     }
 
     /// A field is optional if one of its parents is, and inherits its default value from them.
-    fn add_fields(self, flat: &mut Vec<Field>, prefix: &str, parent: &Schema) -> Result<(), Error> {
+    fn add_fields(&mut self, flat: &mut Vec<Field>, prefix: &str, parent: &Schema) -> Result<(), Error> {
         for (at, field) in fields::require_struct_schema(parent)?.iter().enumerate() {
-            let name = self.join(prefix, &field.name);
+            let name = self.join(prefix, &field.name)?;
             let inherited = match parent.default_value() {
                 Some(Value::Struct(values)) => values.get(at),
                 _ => None,

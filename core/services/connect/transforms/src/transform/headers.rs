@@ -3,6 +3,7 @@
 use klamm_connect_api::{ConfigDef, Data, Error, Header, Record, Schema, Settings, Validator};
 use klamm_wire::Str;
 
+use crate::budget::Growth;
 use crate::cache::SchemaCache;
 use crate::converter::literal;
 use crate::entries;
@@ -83,8 +84,10 @@ impl Transform for HeaderFrom {
 
     fn apply(&mut self, record: &mut Record, _: Option<i64>) -> Result<Outcome, Error> {
         let data = if self.part == Part::Key { &mut record.key } else { &mut record.value };
+        let mut growth = Growth::default();
         for (field, name) in self.fields.iter().zip(&self.headers) {
-            record.headers.push(Header { name: name.clone(), data: self.copy(data, field)? });
+            let copy = growth.copied(name, self.copy(data, field)?)?;
+            record.headers.push(Header { name: name.clone(), data: copy });
         }
         if self.moves {
             self.remove(data)?;

@@ -3,8 +3,9 @@
 use klamm_connect_api::{ConfigDef, Error, Record, Settings};
 use klamm_wire::Str;
 
+use crate::budget::topic_name;
 use crate::cache::TopicCache;
-use crate::java::{DateFormat, Regex, RegexError, Replacement};
+use crate::java::{DateFormat, Regex, Replacement};
 use crate::plugin::{Invalid, Part};
 use crate::transform::{Outcome, Transform, fields};
 
@@ -55,11 +56,19 @@ impl RegexRouter {
 
     /// The new name, if the expression matches.
     pub(super) fn route(&mut self, topic: &Str) -> Result<Option<Str>, Error> {
-        let route = || -> Result<Option<Str>, RegexError> {
-            let replace = || self.regex.replace_first(topic, &self.replacement).map(Str::from);
-            self.regex.matches(topic)?.then(replace).transpose()
-        };
-        self.routes.get(topic, || route().map_err(Error::data))
+        self.routes.get(topic, || {
+            if !self.regex.matches(topic).map_err(Error::data)? {
+                return Ok(None);
+            }
+
+            // As in Java, the first match is replaced, and it may be shorter than the name.
+            let Some(found) = self.regex.find_all(topic).next().transpose().map_err(Error::data)? else {
+                return Ok(Some(topic.clone()));
+            };
+            let (before, after) = (&topic[..found.range().start], &topic[found.range().end..]);
+            let pieces = [before].into_iter().chain(found.expand(&self.replacement)).chain([after]);
+            topic_name(pieces).map(|name| Some(name.into()))
+        })
     }
 }
 
@@ -91,12 +100,21 @@ impl Transform for TimestampRouter {
         let timestamp = record.timestamp.ok_or_else(|| Error::data("the record has no timestamp"))?;
         let timestamp = self.timestamp_format.format(timestamp);
         self.latest.take_if(|(topic, formatted, _)| *topic != record.topic || *formatted != timestamp);
-        let (_, _, routed) = self.latest.get_or_insert_with(|| {
-            let routed =
-                self.topic_format.replace("${topic}", &record.topic).replace("${timestamp}", &timestamp);
-            (record.topic.clone(), timestamp, routed.into())
-        });
+        let (_, _, routed) = match &mut self.latest {
+            Some(latest) => latest,
+            latest => {
+                let parts = interleaved(&self.topic_format, "${topic}", &record.topic);
+                let routed =
+                    topic_name(parts.flat_map(|part| interleaved(part, "${timestamp}", &timestamp)))?;
+                latest.insert((record.topic.clone(), timestamp, routed.into()))
+            }
+        };
         record.topic = routed.clone();
         Ok(Outcome::Keep)
     }
+}
+
+/// The pieces of `text`, with `value` in the place of each `placeholder`.
+fn interleaved<'a>(text: &'a str, placeholder: &'a str, value: &'a str) -> impl Iterator<Item = &'a str> {
+    text.split(placeholder).flat_map(move |piece| [value, piece]).skip(1)
 }

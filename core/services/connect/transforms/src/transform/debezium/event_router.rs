@@ -7,6 +7,7 @@ use klamm_connect_api::{
 };
 use klamm_wire::Str;
 
+use crate::budget::Growth;
 use crate::plugin::{Invalid, Part};
 use crate::transform::debezium::payload::Expansion;
 use crate::transform::debezium::{boolean_key, choice_key, envelope_schema, field, wrong_type};
@@ -186,17 +187,19 @@ impl EventRouter {
 
     /// Sets the headers and the partition. Returns the columns that go beside the payload.
     fn place(&self, record: &mut Record, row: Row<'_>) -> Result<Vec<(Str, Data)>, Error> {
-        let mut beside = Vec::new();
+        let (mut beside, mut growth) = (Vec::new(), Growth::default());
         record.partition = None;
         for Addition { column, placement, alias } in &self.additions {
             if self.ignores_missing && row.schema.position(column).is_none() {
                 continue;
             }
             match placement {
-                Placement::Header => {
-                    record.headers.push(Header { name: alias.clone(), data: row.column(column)? })
+                Placement::Header => record
+                    .headers
+                    .push(Header { name: alias.clone(), data: growth.copied(alias, row.column(column)?)? }),
+                Placement::Envelope => {
+                    beside.push((alias.clone(), growth.copied(alias, row.column(column)?)?))
                 }
-                Placement::Envelope => beside.push((alias.clone(), row.column(column)?)),
                 Placement::Partition => record.partition = row.int32(column)?,
             }
         }
@@ -205,10 +208,12 @@ impl EventRouter {
 
     fn payload(&self, row: Row<'_>) -> Result<Data, Error> {
         let payload = row.column(&self.columns.payload)?;
-        let text = self.expansion.as_ref().zip(payload.value.as_str());
-        Ok(text
-            .and_then(|(expansion, text)| expansion.expand(&self.columns.payload, text))
-            .unwrap_or(payload))
+        let Some((expansion, text)) = self.expansion.as_ref().zip(payload.value.as_str()) else {
+            return Ok(payload);
+        };
+        let mut growth = Growth::default();
+        let expanded = expansion.expand(&self.columns.payload, text, &mut growth);
+        growth.check().map(|()| expanded.unwrap_or(payload))
     }
 
     fn wrap(

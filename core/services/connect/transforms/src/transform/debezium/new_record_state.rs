@@ -7,6 +7,7 @@ use klamm_connect_api::{
 };
 use klamm_wire::Str;
 
+use crate::budget::{Growth, schema_bytes};
 use crate::cache::SchemaCache;
 use crate::plugin::{Invalid, Part};
 use crate::transform::debezium::{boolean_key, choice_key, envelope_schema, wrong_type};
@@ -15,6 +16,8 @@ use crate::transform::{Outcome, Transform};
 
 const MODE: &str = "delete.tombstone.handling.mode";
 const MODES: &[&str] = &["drop", "tombstone", "delete-to-tombstone", "rewrite", "rewrite-with-tombstone"];
+/// The prefixes of all added fields, or of all added headers. It is as much as a whole configuration may have.
+const NAMES_BYTES_MAX: usize = 512 << 10;
 const DELETED: &str = "__deleted";
 
 #[derive(Clone, Debug)]
@@ -135,8 +138,13 @@ impl Transform for ExtractNewRecordState {
         if is_delete && (envelope[plan.before.at].is_null() || self.rules.deletes == Deletes::Dropped) {
             return Ok(Outcome::Drop);
         }
-        record.headers.extend(plan.headers.iter().map(|addition| addition.header(envelope)));
-        let added: Vec<Value> = plan.fields.iter().map(|addition| addition.value(envelope)).collect();
+        let mut growth = Growth::default();
+        for addition in &plan.headers {
+            let data = addition.copy(envelope, &mut growth)?;
+            record.headers.push(Header { name: addition.field.name.clone(), data });
+        }
+        let added = plan.fields.iter().map(|addition| Ok(addition.copy(envelope, &mut growth)?.value));
+        let added: Vec<Value> = added.collect::<Result<_, Error>>()?;
         let row_plan = if is_delete { &plan.before } else { &plan.after };
         let mut row = mem::take(&mut envelope[row_plan.at]);
         let columns = fields::require_struct(&row_plan.original, &mut row)?;
@@ -211,8 +219,12 @@ impl Rules {
     }
 
     fn plan(&self, envelope: &Schema) -> Result<Plan, Error> {
-        let resolve = |references: &[Reference]| -> Result<Vec<Addition>, Error> {
-            references.iter().filter_map(|reference| reference.resolve(envelope).transpose()).collect()
+        let mut growth = Growth::default();
+        let mut resolve = |references: &[Reference]| -> Result<Vec<Addition>, Error> {
+            let found = references.iter().filter_map(|reference| reference.resolve(envelope).transpose());
+            let mut charged =
+                |addition: Addition| growth.add(schema_bytes(&addition.field.schema)).map(|()| addition);
+            found.map(|addition| addition.and_then(&mut charged)).collect()
         };
         let added = resolve(&self.fields)?;
         let row = |name| {
@@ -295,11 +307,8 @@ impl Addition {
         }
     }
 
-    fn header(&self, envelope: &[Value]) -> Header {
-        Header {
-            name: self.field.name.clone(),
-            data: Data::new(self.field.schema.clone(), self.value(envelope)),
-        }
+    fn copy(&self, envelope: &[Value], growth: &mut Growth) -> Result<Data, Error> {
+        growth.copied(&self.field.name, Data::new(self.field.schema.clone(), self.value(envelope)))
     }
 }
 
@@ -348,11 +357,14 @@ fn old_deletes(settings: &Settings) -> Deletes {
 fn references(settings: &Settings, key: &'static str, prefix: &str) -> Result<Vec<Reference>, Invalid> {
     let invalid =
         |item| Invalid::new(key, format!("\"{item}\" does not have the form [STRUCT.]FIELD[:NAME]"));
-    settings
-        .list(key)
-        .into_iter()
-        .map(|item| Reference::parse(item, prefix).ok_or_else(|| invalid(item)))
-        .collect()
+    let items = settings.list(key);
+    if items.len() * prefix.len() > NAMES_BYTES_MAX {
+        return Err(Invalid::new(
+            key,
+            format!("its names repeat their prefix in more than {NAMES_BYTES_MAX} bytes"),
+        ));
+    }
+    items.into_iter().map(|item| Reference::parse(item, prefix).ok_or_else(|| invalid(item))).collect()
 }
 
 fn route(record: &mut Record, name: &str, value: Value) -> Result<(), Error> {

@@ -6,6 +6,7 @@ use klamm_connect_api::{ConfigKey, Data, Field, Kind, Schema, Settings, Value};
 use klamm_wire::Str;
 use serde_json::Value as Json;
 
+use crate::budget::Growth;
 use crate::transform::debezium::{NameAdjustment, boolean_key, choice_key};
 
 const NULLS: &str = "table.json.payload.null.behavior";
@@ -55,13 +56,14 @@ impl Expansion {
     }
 
     /// Returns `None` for text that is not an object, or that no schema describes. As in Debezium, it then stays a string.
-    pub(super) fn expand(&self, name: &str, text: &str) -> Option<Data> {
+    /// It also gives up when `growth` is exhausted, which the caller reports.
+    pub(super) fn expand(&self, name: &str, text: &str, growth: &mut Growth) -> Option<Data> {
         if !text.starts_with('{') {
             return None;
         }
         let json: Json = serde_json::from_str(text).ok()?;
-        let schema = self.shape(&json)?.schema(Some(name))?;
-        let value = self.value(&json, &schema, has_long_number(text))?;
+        let schema = self.shape(&json)?.schema(Some(name), growth)?;
+        let value = self.value(&json, &schema, has_long_number(text), growth)?;
         Some(Data::new(schema, value))
     }
 
@@ -105,7 +107,13 @@ impl Expansion {
         Some(Shape::Array(Box::new(shape)))
     }
 
-    fn value(&self, json: &Json, schema: &Schema, has_long_number: bool) -> Option<Value> {
+    fn value(
+        &self,
+        json: &Json,
+        schema: &Schema,
+        has_long_number: bool,
+        growth: &mut Growth,
+    ) -> Option<Value> {
         Some(match (json, schema.kind()) {
             (Json::Null, _) if schema.is_optional() => Value::Null,
             (Json::Bool(flag), Kind::Boolean) => Value::Boolean(*flag),
@@ -122,14 +130,16 @@ impl Expansion {
                 }
             }
             (Json::Array(elements), Kind::Array(element)) => {
-                let values = elements.iter().map(|json| self.value(json, element, has_long_number));
+                let values = elements.iter().map(|json| self.value(json, element, has_long_number, growth));
                 Value::Array(values.collect::<Option<_>>()?)
             }
             (Json::Object(members), Kind::Struct(fields)) => {
+                // Each object of an array gets the fields of all others.
+                growth.add(fields.len().saturating_sub(members.len()) * size_of::<Value>()).ok()?;
                 let mut values = vec![Value::Null; fields.len()];
                 for (name, member) in members {
                     if let Some(at) = schema.position(&self.names.field_name(name)) {
-                        values[at] = self.value(member, &fields[at].schema, has_long_number)?;
+                        values[at] = self.value(member, &fields[at].schema, has_long_number, growth)?;
                     }
                 }
                 Value::Struct(values)
@@ -165,20 +175,21 @@ impl Shape {
     }
 
     /// A struct is named after its path. As in Debezium, that of differing objects is required.
-    fn schema(self, path: Option<&str>) -> Option<Schema> {
+    fn schema(self, path: Option<&str>, growth: &mut Growth) -> Option<Schema> {
         Some(match self {
             Self::Absent => return None,
             Self::Scalar(kind) => Schema::optional(kind),
             Self::Array(element) => {
                 let path = path.filter(|_| matches!(*element, Self::Object(..)));
-                Schema::optional(Kind::Array(element.schema(path)?))
+                Schema::optional(Kind::Array(element.schema(path, growth)?))
             }
             Self::Object(members, differs) => {
                 let mut members: Vec<_> = members.into_iter().collect();
                 members.sort_by_key(|(_, (at, _))| *at);
                 let field = |(name, (_, shape)): (Str, (usize, Self))| {
+                    growth.add(path.map_or(0, str::len)).ok()?;
                     let inner = path.map_or_else(|| name.to_string(), |path| format!("{path}.{name}"));
-                    Some(Field::new(name, shape.schema(Some(&inner))?))
+                    Some(Field::new(name, shape.schema(Some(&inner), growth)?))
                 };
                 let fields = members.into_iter().map(field).collect::<Option<_>>()?;
                 Schema::new(Kind::Struct(fields)).with_optional(!differs).with_name(path.map(Str::from))

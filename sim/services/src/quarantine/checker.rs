@@ -1,0 +1,61 @@
+//! The guarantees of quarantine. A panic that ends a worker is a violation in every workload.
+
+use klamm_service::Halt;
+use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage};
+
+use super::operator::{FOUND_QUARANTINED, LOOKED};
+use super::{FAULTY, STARTS_MAX};
+use crate::connect::workers::ABORTS;
+use crate::support::ERROR;
+
+pub(super) const CRASH_LOOP: CheckCode =
+    CheckCode::new("CRASHLOOP", "a connector has ended more workers than quarantine allows");
+pub(super) const INNOCENT: CheckCode = CheckCode::new("INNOCENT", "a healthy connector is quarantined");
+
+#[derive(Debug)]
+pub(super) struct QuarantineChecker {
+    /// Since the end of the faults. Before it, the status topic may be unavailable, and a start is then not counted.
+    aborts: u32,
+    /// What the operator still waits for.
+    awaited: Option<String>,
+}
+
+impl Default for QuarantineChecker {
+    fn default() -> Self {
+        Self { aborts: 0, awaited: Some("no worker has responded".into()) }
+    }
+}
+
+impl Checker for QuarantineChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        match observation {
+            Observation::Ended(Ending::Halted(Halt::Failed(reason))) if &**reason != ABORTS => {
+                stage.violate(ERROR, origin, &**reason);
+            }
+            Observation::Ended(Ending::Halted(Halt::Failed(_))) if stage.now() >= stage.faults_end() => {
+                self.aborts += 1;
+                // One start may have begun, without being counted, before the faults have ended.
+                if self.aborts > STARTS_MAX + 1 {
+                    stage.violate(
+                        CRASH_LOOP,
+                        origin,
+                        format!("it has ended {} workers without any fault", self.aborts),
+                    );
+                }
+            }
+            Observation::Event(event) if event.name == LOOKED => {
+                self.awaited = event.text("awaited").map(str::to_owned)
+            }
+            Observation::Event(event) if event.name == FOUND_QUARANTINED => {
+                if let Some(name) = event.text("connector").filter(|name| *name != FAULTY) {
+                    stage.violate(INNOCENT, origin, format!("the connector {name} is quarantined"));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn unfinished(&mut self, _: &mut Stage) -> Option<String> {
+        self.awaited.clone()
+    }
+}
