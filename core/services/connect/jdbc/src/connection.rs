@@ -131,19 +131,10 @@ pub(crate) fn list(name: &str, about: &'static str) -> ConfigKey {
     ConfigKey::new(name, ConfigType::List, about).default("")
 }
 
-pub(crate) fn flag(name: &str, default: &'static str, about: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Boolean, about).default(default)
-}
-
 pub(crate) fn number(name: &str, default: &'static str, least: i64, about: &'static str) -> ConfigKey {
     ConfigKey::new(name, ConfigType::Int, about)
         .default(default)
         .validator(Validator::Range(least, i32::MAX.into()))
-}
-
-/// The first choice is the default.
-pub(crate) fn choice(name: &str, choices: &'static [&'static str], about: &'static str) -> ConfigKey {
-    text(name, choices[0], about).validator(Validator::OneOf(choices))
 }
 
 pub(crate) fn invalid(key: &str, reason: &str) -> ConfigError {

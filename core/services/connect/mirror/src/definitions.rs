@@ -2,6 +2,7 @@
 
 use klamm_connect_api::ConfigType::{Boolean, Class, Int, List, Long, Short, String as Text};
 use klamm_connect_api::{ConfigDef, ConfigKey, Importance, Validator};
+use klamm_service::config::keys::{POSITIVE_OR_DEFAULT, choice};
 
 use crate::patterns::Patterns;
 
@@ -133,11 +134,6 @@ fn flag(name: &str, default: &'static str, documentation: &'static str) -> Confi
     ConfigKey::new(name, Boolean, documentation).default(default).importance(Importance::Low)
 }
 
-/// The first choice is the default.
-fn choice(name: &str, choices: &'static [&'static str], documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, Text, documentation).default(choices[0]).validator(Validator::OneOf(choices))
-}
-
 fn class(name: &str, choices: &'static [&'static str]) -> ConfigKey {
     let key = ConfigKey::new(name, Class, "Only Kafka's own classes are available.");
     key.default(choices[0]).validator(Validator::OneOf(choices)).importance(Importance::Low)
@@ -152,9 +148,5 @@ fn patterns(name: &str, default: &'static str, documentation: &'static str) -> C
 }
 
 fn replicas(name: &str, default: &'static str, documentation: &'static str) -> ConfigKey {
-    let check = |text: &str| match text.parse::<i16>() {
-        Ok(-1 | 1..) => Ok(()),
-        _ => Err("Value must be positive, or -1 for the broker's default".to_owned()),
-    };
-    ConfigKey::new(name, Short, documentation).default(default).validator(Validator::Custom(check))
+    ConfigKey::new(name, Short, documentation).default(default).validator(POSITIVE_OR_DEFAULT)
 }

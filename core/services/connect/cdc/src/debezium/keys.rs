@@ -2,6 +2,7 @@
 
 use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Validator};
 use klamm_connect_transforms::NameAdjustment;
+use klamm_service::config::keys::{choice, flag, number, text};
 
 use super::{Flavor, names};
 
@@ -73,30 +74,6 @@ const TIME_MODES: Validator = Validator::OneOf(&[
     "nanoseconds",
 ]);
 
-pub(crate) fn text(name: impl Into<String>, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::String, documentation)
-}
-
-pub(crate) fn switch(name: &str, default: &'static str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Boolean, documentation).default(default)
-}
-
-/// An integer from `least`.
-pub(crate) fn number(
-    name: &str,
-    least: i64,
-    default: &'static str,
-    documentation: &'static str,
-) -> ConfigKey {
-    let range = Validator::Range(least, i32::MAX.into());
-    ConfigKey::new(name, ConfigType::Long, documentation).default(default).validator(range)
-}
-
-/// One of `choices`, of which the first is the default.
-pub(crate) fn choice(name: &str, choices: &'static [&'static str], documentation: &'static str) -> ConfigKey {
-    text(name, documentation).default(choices[0]).validator(Validator::OneOf(choices))
-}
-
 /// Adds keys in a section.
 pub(crate) fn group(
     definition: ConfigDef,
@@ -125,8 +102,8 @@ fn connection(flavor: Flavor) -> [ConfigKey; 6] {
         text("database.user", "The user.").required().validator(Validator::NonEmpty),
         ConfigKey::new("database.password", ConfigType::Password, "The password.")
             .importance(Importance::High),
-        number("errors.max.retries", -1, "-1", "Reconnects in a row before the task fails. -1 is no limit."),
-        number("retriable.restart.connector.wait.ms", 0, "10000", "The longest wait before a reconnect."),
+        number("errors.max.retries", "-1", -1, "Reconnects in a row before the task fails. -1 is no limit."),
+        number("retriable.restart.connector.wait.ms", "10000", 0, "The longest wait before a reconnect."),
     ]
 }
 
@@ -183,16 +160,12 @@ fn events() -> [ConfigKey; 15] {
         text("topic.transaction", "The end of the name of the transaction topic.")
             .default("transaction")
             .validator(name),
-        number("heartbeat.interval.ms", 0, "0", "The time between heartbeat records. 0 writes none."),
+        number("heartbeat.interval.ms", "0", 0, "The time between heartbeat records. 0 writes none."),
         text("heartbeat.action.query", "A statement that runs with each heartbeat."),
-        switch("tombstones.on.delete", "true", "Whether a tombstone follows a delete event."),
-        switch(
-            "provide.transaction.metadata",
-            "false",
-            "Whether events mark the boundaries of transactions.",
-        ),
-        switch("skip.messages.without.change", "false", "Whether to omit updates of no captured column."),
-        switch("extended.headers.enabled", "true", "Whether change events have __debezium.context headers."),
+        flag("tombstones.on.delete", "true", "Whether a tombstone follows a delete event."),
+        flag("provide.transaction.metadata", "false", "Whether events mark the boundaries of transactions."),
+        flag("skip.messages.without.change", "false", "Whether to omit updates of no captured column."),
+        flag("extended.headers.enabled", "true", "Whether change events have __debezium.context headers."),
         ConfigKey::new("skipped.operations", ConfigType::List, "Operations to omit: c, u, d and t, or none.")
             .default("t")
             .validator(Validator::Custom(check_operations)),

@@ -7,10 +7,11 @@ use klamm_connect_api::{
 };
 use klamm_connect_database::{Dialect, Target};
 use klamm_service::ClusterProperties;
+use klamm_service::config::keys::{choice, flag, number, text};
 use klamm_wire::Str;
 
 use super::values::Modes;
-use crate::debezium::keys::{self, choice, group, number, switch, text};
+use crate::debezium::keys::{self, group};
 use crate::debezium::{Flavor, Options, TableId};
 
 pub(super) const FLAVOR: Flavor = Flavor { name: "mysql", namespace: "database", port: "3306" };
@@ -132,25 +133,25 @@ pub(super) fn definition() -> ConfigDef {
     let snapshot = [
         choice("snapshot.mode", SNAPSHOT_MODES, "When existing rows are read."),
         choice(LOCKING, LOCKING_MODES, "How long a snapshot blocks writers."),
-        number("snapshot.lock.timeout.ms", 0, "10000", "The longest wait for the lock of a snapshot."),
+        number("snapshot.lock.timeout.ms", "10000", 0, "The longest wait for the lock of a snapshot."),
     ];
     let types = [
         choice("time.precision.mode", TIME_MODES, "The types of dates and times."),
         choice("bigint.unsigned.handling.mode", &["long", "precise"], "The type of BIGINT UNSIGNED."),
-        switch("enable.time.adjuster", "true", "Whether the years 0 to 99 mean 1970 to 2069."),
+        flag("enable.time.adjuster", "true", "Whether the years 0 to 99 mean 1970 to 2069."),
     ];
     let events = [
-        switch(
+        flag(
             "include.schema.changes",
             "true",
             "Whether DDL statements go to the topic that topic.prefix names.",
         ),
-        switch("include.query", "false", "Whether events have their statement, if the binlog has it."),
+        flag("include.query", "false", "Whether events have their statement, if the binlog has it."),
     ];
     let history = [
         text(HISTORY_TOPIC, "Required. The topic with the definitions of the tables."),
         text(HISTORY_SERVERS, "Required. The brokers of that topic."),
-        switch(
+        flag(
             "schema.history.internal.store.only.captured.tables.ddl",
             "false",
             "Whether schema change events are limited to captured tables. The history always has all tables.",

@@ -8,10 +8,11 @@ use klamm_connect_api::{
     Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Kind, Schema, Validator,
 };
 use klamm_connect_database::{Dialect, Target};
+use klamm_service::config::keys::{choice, flag, number, text};
 use klamm_wire::Str;
 
 use super::types::hex;
-use crate::debezium::keys::{self, choice, group, number, switch, text};
+use crate::debezium::keys::{self, group};
 use crate::debezium::{Filter, Flavor, Options, SnapshotMode, optional, required, source_schema};
 
 const FLAVOR: Flavor = Flavor { name: "postgresql", namespace: "schema", port: "5432" };
@@ -143,8 +144,8 @@ fn connection() -> [ConfigKey; 7] {
         ConfigKey::new("database.sslpassword", ConfigType::Password, "The password of the private key."),
         number(
             "database.query.timeout.ms",
-            0,
             "600000",
+            0,
             "The longest wait for the result of a query. 0 is no limit.",
         ),
     ]
@@ -157,11 +158,7 @@ fn replication() -> [ConfigKey; 10] {
         text("slot.name", "The replication slot. Each connector needs its own.")
             .default("debezium")
             .validator(Validator::Custom(check_slot_name)),
-        switch(
-            "slot.failover",
-            "false",
-            "Whether a new slot is synchronized to standbys, from PostgreSQL 17.",
-        ),
+        flag("slot.failover", "false", "Whether a new slot is synchronized to standbys, from PostgreSQL 17."),
         text("publication.name", "The publication.")
             .default("dbz_publication")
             .validator(Validator::Custom(|name| Dialect::Postgres.check_name(name))),
@@ -170,7 +167,7 @@ fn replication() -> [ConfigKey; 10] {
             &["all_tables", "filtered", "no_tables", "disabled"],
             "How a missing publication is created. With filtered, its tables also follow the filters.",
         ),
-        switch(
+        flag(
             "publish.via.partition.root",
             "false",
             "Whether a new publication reports partitions as their table.",
@@ -180,8 +177,8 @@ fn replication() -> [ConfigKey; 10] {
             strategies,
             "Where to continue if the slot and the stored offset differ.",
         ),
-        number("status.update.interval.ms", 1, "10000", "The time between status updates to the server."),
-        switch("flush.lsn.source", "true", "Whether the connector confirms committed offsets to the slot."),
+        number("status.update.interval.ms", "10000", 1, "The time between status updates to the server."),
+        flag("flush.lsn.source", "true", "Whether the connector confirms committed offsets to the slot."),
         choice(
             "lsn.flush.mode",
             &["connector", "connector_and_driver", "manual"],
@@ -196,8 +193,8 @@ fn types() -> [ConfigKey; 5] {
     [
         choice("interval.handling.mode", &["numeric", "string"], "The type of intervals."),
         choice("hstore.handling.mode", &["json", "map"], "The type of hstore values."),
-        number("money.fraction.digits", 0, "2", "The scale of money.").validator(Validator::Range(0, 18)),
-        switch(
+        number("money.fraction.digits", "2", 0, "The scale of money.").validator(Validator::Range(0, 18)),
+        flag(
             "include.unknown.datatypes",
             "false",
             "Whether the text of unsupported types is delivered as bytes.",

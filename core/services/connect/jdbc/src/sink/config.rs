@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
 use klamm_connect_database::{Dialect, TableName};
+use klamm_service::config::keys::{choice, flag};
 
 use super::naming::Naming;
 use crate::connection::{
-    Connection, Vendor, choice, flag, invalid, list, number, refuse_others, retries, retry_keys, text,
+    Connection, Vendor, invalid, list, number, refuse_others, retries, retry_keys, text,
 };
 use crate::flaw::Flaw;
 use crate::link::Retries;

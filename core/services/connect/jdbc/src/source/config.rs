@@ -3,9 +3,10 @@
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Settings, Validator};
 use klamm_connect_database::{Dialect, TableName};
 use klamm_connect_transforms::java::Regex;
+use klamm_service::config::keys::{choice, flag};
 
 use crate::connection::{
-    Connection, Vendor, choice, flag, invalid, list, number, refuse_others, retries, retry_keys, text,
+    Connection, Vendor, invalid, list, number, refuse_others, retries, retry_keys, text,
 };
 use crate::link::Retries;
 

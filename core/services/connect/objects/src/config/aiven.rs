@@ -4,11 +4,12 @@ use jiff::tz::TimeZone;
 use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Importance, Settings};
 use klamm_connect_transforms::PlainJson;
+use klamm_service::config::keys::{bounded, choice, flag, text};
 
 use super::store::{self, ACCESS_KEY, S3Extras, SECRET_KEY, StoreKeys};
 use super::{
-    Common, IDLE, NullValues, Rotation, SinkConfig, avro_options, boolean, choice, codec, invalid, number,
-    password, positive, refuse_unsupported, string, text, unused, zone,
+    Common, IDLE, NullValues, Rotation, SinkConfig, avro_options, codec, invalid, positive,
+    refuse_unsupported, unused, zone,
 };
 use crate::format::fields::{Fields, OutputField};
 use crate::format::text::{Framing, Syntax};
@@ -66,17 +67,17 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         ConfigKey::new(FIELDS, ConfigType::List, "Any of key, value, offset, timestamp and headers.")
             .default("value"),
         choice(VALUE_ENCODING, &["base64", "none"], "The encoding of values in CSV."),
-        boolean(ENVELOPE, "true", "Whether a single field is wrapped in an object."),
-        string(
+        flag(ENVELOPE, "true", "Whether a single field is wrapped in an object."),
+        text(
             TEMPLATE,
             "The key of an object. The default is {{topic}}-{{partition}}-{{start_offset}} and an extension.",
         ),
-        string(PREFIX, "Text before each key."),
-        string(
+        text(PREFIX, "Text before each key."),
+        text(
             OLD_PREFIX,
             "Without file.name.template: a template for the text before TOPIC-PARTITION-OFFSET.",
         ),
-        string(TIMEZONE, "The time zone of {{timestamp}}. The default is UTC."),
+        text(TIMEZONE, "The time zone of {{timestamp}}. The default is UTC."),
         choice(
             TIME_SOURCE,
             &["wallclock", "event"],
@@ -87,7 +88,7 @@ pub(super) fn keys() -> Vec<ConfigKey> {
             &["gzip", "none", "snappy", "zstd"],
             "The compression of objects, or of Parquet pages.",
         ),
-        number(
+        bounded(
             MAX_RECORDS,
             "0",
             0,
@@ -95,8 +96,8 @@ pub(super) fn keys() -> Vec<ConfigKey> {
             "The files of a partition are written when they have this many records. 0 is no limit.",
         ),
         choice(SSE_ALGORITHM, SSE_ALGORITHMS, "The algorithm of server-side encryption."),
-        number(BACKOFF, "100", 1, 86_400_000, "The wait after a failed request."),
-        number(BACKOFF_MAX, "20000", 1, 86_400_000, "The longest wait after failed requests."),
+        bounded(BACKOFF, "100", 1, 86_400_000, "The wait after a failed request."),
+        bounded(BACKOFF_MAX, "20000", 1, 86_400_000, "The longest wait after failed requests."),
     ];
     let renamed = RENAMED.map(|(old, current)| {
         let new = if [ACCESS_KEY, SECRET_KEY].contains(&current) { password } else { string };
@@ -196,7 +197,7 @@ fn fields(settings: &Settings) -> Result<Fields, ConfigError> {
 fn template(settings: &Settings) -> Result<Template, ConfigError> {
     let (_, extension) = codec(settings, COMPRESSION);
     let name = "{{topic}}-{{partition}}-{{start_offset";
-    let (key, template) = match (text(settings, TEMPLATE), text(settings, OLD_PREFIX)) {
+    let (key, template) = match (settings.given(TEMPLATE), settings.given(OLD_PREFIX)) {
         (Some(template), _) => (TEMPLATE, template.to_owned()),
         (None, Some(prefix)) => (OLD_PREFIX, format!("{prefix}{name}:padding=true}}}}{extension}")),
         (None, None) if settings.is(TYPE, "avro") => (PREFIX, format!("{name}}}}}.avro{extension}")),

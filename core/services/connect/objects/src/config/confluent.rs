@@ -6,12 +6,13 @@ use klamm_common::config::SecretText;
 use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Settings, Validator};
 use klamm_connect_transforms::PlainJson;
+use klamm_service::config::keys::{bounded, choice, flag, password, text};
 use klamm_wire::compression::Codec;
 
 use super::store::{self, S3Extras, StoreKeys};
 use super::{
-    Common, IDLE, INTERVAL_MS_MAX, NullValues, Rotation, SinkConfig, avro_options, boolean, choice, codec,
-    invalid, number, password, positive, refuse_unsupported, string, text, unused, zone,
+    Common, IDLE, INTERVAL_MS_MAX, NullValues, Rotation, SinkConfig, avro_options, codec, invalid, positive,
+    refuse_unsupported, unused, zone,
 };
 use crate::format::fields::{Fields, OutputField};
 use crate::format::text::{Framing, Syntax};
@@ -86,7 +87,7 @@ const UNSUPPORTED: &[(&str, &str)] = &[
 
 pub(super) fn keys() -> Vec<ConfigKey> {
     let class = |name, documentation| ConfigKey::new(name, ConfigType::Class, documentation);
-    let interval = |name, documentation| number(name, "-1", -1, INTERVAL_MS_MAX, documentation);
+    let interval = |name, documentation| bounded(name, "-1", -1, INTERVAL_MS_MAX, documentation);
     let [bucket, others @ ..] = STORE_KEYS.definitions("us-west-2");
     let flush_size = ConfigKey::new(
         FLUSH_SIZE,
@@ -98,33 +99,33 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         flush_size.required().validator(Validator::Range(1, i32::MAX.into())),
         interval(ROTATE_INTERVAL, "The longest time between the first and the last record of a file, by timestamp.extractor."),
         interval(ROTATE_SCHEDULE, "Files are written at this interval, counted from midnight in timezone."),
-        boolean(ROTATE_ON_CHANGE, "true", "With rotate.interval.ms and a time partitioner: whether a new directory ends the open file."),
-        string(TOPICS_DIR, "The directory of all objects.").default("topics"),
-        string(DIRECTORY_DELIMITER, "The separator of directories.").default("/"),
-        string(FILE_DELIMITER, "The separator of topic, partition and offset in a name.").default("+"),
-        number(PAD_WIDTH, "10", 0, 100, "The minimum number of digits of the offset in a name."),
+        flag(ROTATE_ON_CHANGE, "true", "With rotate.interval.ms and a time partitioner: whether a new directory ends the open file."),
+        text(TOPICS_DIR, "The directory of all objects.").default("topics"),
+        text(DIRECTORY_DELIMITER, "The separator of directories.").default("/"),
+        text(FILE_DELIMITER, "The separator of topic, partition and offset in a name.").default("+"),
+        bounded(PAD_WIDTH, "10", 0, 100, "The minimum number of digits of the offset in a name."),
         class(PARTITIONER, "DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, HourlyPartitioner or DailyPartitioner.")
             .default("io.confluent.connect.storage.partitioner.DefaultPartitioner"),
         ConfigKey::new(PARTITION_FIELDS, ConfigType::List, "The fields of FieldPartitioner."),
         interval(DURATION, "The period of a directory of TimeBasedPartitioner."),
-        string(PATH_FORMAT, "The directory of TimeBasedPartitioner, such as 'year'=YYYY/'month'=MM/'day'=dd."),
-        string(LOCALE, "The language of the names of months and days in path.format. Only English is supported."),
-        string(TIMEZONE, "The time zone of time partitioners and of rotate.schedule.interval.ms. The default is UTC."),
-        string(EXTRACTOR, "The time of a record: Wallclock, Record or RecordField.").default("Wallclock"),
-        string(TIMESTAMP_FIELD, "The field of RecordField.").default("timestamp"),
+        text(PATH_FORMAT, "The directory of TimeBasedPartitioner, such as 'year'=YYYY/'month'=MM/'day'=dd."),
+        text(LOCALE, "The language of the names of months and days in path.format. Only English is supported."),
+        text(TIMEZONE, "The time zone of time partitioners and of rotate.schedule.interval.ms. The default is UTC."),
+        text(EXTRACTOR, "The time of a record: Wallclock, Record or RecordField.").default("Wallclock"),
+        text(TIMESTAMP_FIELD, "The field of RecordField.").default("timestamp"),
         choice(COMPATIBILITY, &["NONE", "BACKWARD", "FORWARD", "FULL"], "Which records are converted to the schema of the open files."),
         choice(NULL_VALUES, &["fail", "ignore"], "What becomes of a record without a value."),
         choice(COMPRESSION, &["none", "gzip"], "The compression of JSON and bytes."),
-        number(COMPRESSION_LEVEL, "-1", -1, 9, "The level of gzip. -1 is its default."),
+        bounded(COMPRESSION_LEVEL, "-1", -1, 9, "The level of gzip. -1 is its default."),
         choice(PARQUET_CODEC, &["snappy", "none", "uncompressed", "gzip", "zstd"], "The compression of Parquet pages."),
         choice(DECIMAL_FORMAT, &["BASE64", "NUMERIC"], "How decimals are written in JSON."),
-        boolean(REPLACE_NULL, "true", "Whether JSON has the default value of a field instead of null."),
-        string(BYTES_EXTENSION, "The file extension of ByteArrayFormat.").default(".bin"),
-        string(BYTES_SEPARATOR, "What follows each record of ByteArrayFormat. The default is a line feed."),
-        number(BACKOFF, "200", 0, 3_600_000, "The wait after a failed request. It doubles up to 100 times this value."),
-        boolean(PATH_STYLE, "true", "Whether the bucket is in the path of a URL, instead of its host name."),
+        flag(REPLACE_NULL, "true", "Whether JSON has the default value of a field instead of null."),
+        text(BYTES_EXTENSION, "The file extension of ByteArrayFormat.").default(".bin"),
+        text(BYTES_SEPARATOR, "What follows each record of ByteArrayFormat. The default is a line feed."),
+        bounded(BACKOFF, "200", 0, 3_600_000, "The wait after a failed request. It doubles up to 100 times this value."),
+        flag(PATH_STYLE, "true", "Whether the bucket is in the path of a URL, instead of its host name."),
         choice(SSE_ALGORITHM, &["", "AES256", "aws:kms"], "The algorithm of server-side encryption."),
-        string(SSE_KMS_KEY, "The key for aws:kms."),
+        text(SSE_KMS_KEY, "The key for aws:kms."),
         password(SSE_CUSTOMER_KEY, "The customer's key for AES256, in Base64."),
         choice(ACL, ACLS, "The canned ACL of objects."),
     ];
@@ -141,7 +142,7 @@ pub(super) fn parse(
     let extras = S3Extras {
         is_path_style: settings.boolean(PATH_STYLE),
         encryption: encryption(settings)?,
-        acl: text(settings, ACL).map(|acl| (ACL, acl.to_ascii_lowercase())),
+        acl: settings.given(ACL).map(|acl| (ACL, acl.to_ascii_lowercase())),
     };
     let store = store::parse(config, settings, access, &STORE_KEYS, extras)?;
     let (output, extension) = output(config, settings)?;
@@ -176,7 +177,7 @@ fn class<'a>(settings: &'a Settings, key: &str) -> &'a str {
 
 fn encryption(settings: &Settings) -> Result<Option<(&'static str, Encryption)>, ConfigError> {
     let algorithm = ["AES256", "aws:kms"].into_iter().find(|algorithm| settings.is(SSE_ALGORITHM, algorithm));
-    let encryption = match (algorithm, text(settings, SSE_KMS_KEY), text(settings, SSE_CUSTOMER_KEY)) {
+    let encryption = match (algorithm, settings.given(SSE_KMS_KEY), settings.given(SSE_CUSTOMER_KEY)) {
         (None, None, None) => return Ok(None),
         (None | Some("AES256"), Some(_), _) => {
             return Err(invalid(SSE_KMS_KEY, "It needs s3.ssea.name=aws:kms"));
@@ -287,7 +288,7 @@ fn directory(settings: &Settings) -> Result<Vec<Part>, ConfigError> {
         "DailyPartitioner" => (daily, 86_400_000),
         "HourlyPartitioner" => (format!("{daily}{delimiter}'hour'=HH"), 3_600_000),
         "TimeBasedPartitioner" => (
-            text(settings, PATH_FORMAT).ok_or_else(|| required(PATH_FORMAT))?.trim_matches('/').to_owned(),
+            settings.given(PATH_FORMAT).ok_or_else(|| required(PATH_FORMAT))?.trim_matches('/').to_owned(),
             positive(settings, DURATION).ok_or_else(|| required(DURATION))?,
         ),
         _ => {
@@ -299,7 +300,7 @@ fn directory(settings: &Settings) -> Result<Vec<Part>, ConfigError> {
         }
     };
     let is_english = |locale: &str| locale.starts_with("en") || locale.eq_ignore_ascii_case("US");
-    if PeriodFormat::has_names(&pattern) && !text(settings, LOCALE).is_none_or(is_english) {
+    if PeriodFormat::has_names(&pattern) && !settings.given(LOCALE).is_none_or(is_english) {
         return Err(invalid(LOCALE, "The names of months and days in path.format can only be English"));
     }
     let format = PeriodFormat::new(&pattern, period_ms, zone(settings, TIMEZONE)?);
@@ -311,7 +312,7 @@ fn directory(settings: &Settings) -> Result<Vec<Part>, ConfigError> {
 /// `topics/TOPIC/DIRECTORY/TOPIC+PARTITION+OFFSET.EXTENSION`
 fn template(settings: &Settings, directory: Vec<Part>, extension: String) -> Result<Template, ConfigError> {
     let literal = |key| Part::Literal(settings.text(key).unwrap_or_default().to_owned());
-    if text(settings, FILE_DELIMITER).is_none() {
+    if settings.given(FILE_DELIMITER).is_none() {
         return Err(invalid(FILE_DELIMITER, "It must not be empty"));
     }
     let top = settings.text(TOPICS_DIR).map(|top| top.trim_matches('/')).filter(|top| !top.is_empty());

@@ -14,6 +14,7 @@ use klamm_connect_api::{
     Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Settings, Validator,
 };
 use klamm_schema::ModelOptions;
+use klamm_service::config::keys::{bounded, choice, flag, text};
 use klamm_wire::compression::Codec;
 
 use crate::format::{Output, avro};
@@ -138,7 +139,7 @@ impl Common {
             buffer_bytes: settings.integer(BUFFER_BYTES).unwrap_or_default() as usize,
             overwrites: settings.boolean(OVERWRITE),
             backoff,
-            journal_directory: text(settings, JOURNAL_DIR).map(str::to_owned),
+            journal_directory: settings.given(JOURNAL_DIR).map(str::to_owned),
         }
     }
 }
@@ -146,25 +147,21 @@ impl Common {
 fn common_keys() -> [ConfigKey; 7] {
     [
         choice(AVRO_CODEC, avro::CODECS, "The compression of the blocks of Avro files."),
-        boolean(
-            CONNECT_METADATA,
-            "true",
-            "Whether Avro schemas keep Connect's types in connect.* properties.",
-        ),
-        boolean(SCRUB_NAMES, "false", "Whether characters that Avro forbids in names are replaced."),
-        number(BUFFER_BYTES, "134217728", 1_024, 1 << 30, "The memory for the files of a task."),
-        number(
+        flag(CONNECT_METADATA, "true", "Whether Avro schemas keep Connect's types in connect.* properties."),
+        flag(SCRUB_NAMES, "false", "Whether characters that Avro forbids in names are replaced."),
+        bounded(BUFFER_BYTES, "134217728", 1_024, 1 << 30, "The memory for the files of a task."),
+        bounded(
             IDLE,
             "60000",
             -1,
             INTERVAL_MS_MAX,
             "The files of a partition are written after this time without a record. -1 is never.",
         ),
-        string(
+        text(
             JOURNAL_DIR,
             "The directory of the journals. The default is _klamm in the directory of the objects.",
         ),
-        boolean(
+        flag(
             OVERWRITE,
             "false",
             "Whether an existing object with other content is replaced, instead of failing the task.",
@@ -172,42 +169,8 @@ fn common_keys() -> [ConfigKey; 7] {
     ]
 }
 
-fn string(name: &str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::String, documentation)
-}
-
-fn password(name: &str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Password, documentation)
-}
-
 fn unused(name: &str) -> ConfigKey {
-    string(name, UNUSED).importance(Importance::Low)
-}
-
-fn boolean(name: &str, default: &'static str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Boolean, documentation).default(default)
-}
-
-fn number(
-    name: &str,
-    default: &'static str,
-    least: i64,
-    most: i64,
-    documentation: &'static str,
-) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Long, documentation)
-        .default(default)
-        .validator(Validator::Range(least, most))
-}
-
-/// The first choice is the default.
-fn choice(name: &str, choices: &'static [&'static str], documentation: &'static str) -> ConfigKey {
-    string(name, documentation).default(choices[0]).validator(Validator::OneOf(choices))
-}
-
-/// A value that is not empty.
-fn text<'a>(settings: &'a Settings, key: &str) -> Option<&'a str> {
-    settings.text(key).filter(|text| !text.is_empty())
+    text(name, UNUSED).importance(Importance::Low)
 }
 
 fn positive(settings: &Settings, key: &str) -> Option<i64> {
@@ -216,7 +179,8 @@ fn positive(settings: &Settings, key: &str) -> Option<i64> {
 
 /// The default is UTC.
 fn zone(settings: &Settings, key: &str) -> Result<TimeZone, ConfigError> {
-    text(settings, key)
+    settings
+        .given(key)
         .map_or(Ok(TimeZone::UTC), |name| time::zone(name).map_err(|reason| invalid(key, reason)))
 }
 

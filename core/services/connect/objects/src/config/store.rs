@@ -4,9 +4,10 @@ use klamm_common::config::SecretText;
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, Settings};
 use klamm_connect_builtin::calls::Location;
+use klamm_service::config::keys::{choice, password, text};
 use klamm_service::http::Uri;
 
-use super::{TLS_PREFIX, choice, invalid, password, string, text};
+use super::{TLS_PREFIX, invalid};
 use crate::store::{Backend, Encryption, S3Options, StoreConfig};
 
 pub(super) const ACCESS_KEY: &str = "aws.access.key.id";
@@ -29,13 +30,13 @@ pub(super) struct StoreKeys {
 impl StoreKeys {
     pub(super) fn definitions(&self, default_region: &'static str) -> [ConfigKey; 4] {
         [
-            string(self.bucket, "The bucket, which must exist."),
-            string(self.region, "The region of the bucket.").default(default_region),
-            string(
+            text(self.bucket, "The bucket, which must exist."),
+            text(self.region, "The region of the bucket.").default(default_region),
+            text(
                 self.endpoint,
                 "The URL of a server other than the provider's, or file:///PATH for a directory.",
             ),
-            string(self.provider, "Only the default chain of credential providers is supported."),
+            text(self.provider, "Only the default chain of credential providers is supported."),
         ]
     }
 }
@@ -55,7 +56,7 @@ pub(super) fn keys() -> [ConfigKey; 6] {
         password(SECRET_KEY, "The secret access key."),
         choice(TYPE, &["s3", "gcs", "azure"], "The API of the store."),
         password(GCS_CREDENTIALS, "For Google Cloud Storage: the JSON key of a service account."),
-        string(AZURE_ACCOUNT, "For Azure: the storage account."),
+        text(AZURE_ACCOUNT, "For Azure: the storage account."),
         password(AZURE_KEY, "For Azure: the access key of the account."),
     ]
 }
@@ -68,13 +69,13 @@ pub(super) fn parse(
     extras: S3Extras,
 ) -> Result<StoreConfig, ConfigError> {
     let bucket = name(settings, keys.bucket)?;
-    let url = text(settings, keys.endpoint);
+    let url = settings.given(keys.endpoint);
     let directory = url.and_then(|url| url.strip_prefix("file:"));
     let endpoint = url.filter(|_| directory.is_none()).map(endpoint).transpose();
     let endpoint = endpoint.map_err(|reason| invalid(keys.endpoint, reason))?;
 
     let s3_key = extras.encryption.as_ref().map(|it| it.0).or(extras.acl.as_ref().map(|it| it.0));
-    let secret = |key| text(settings, key).map(SecretText::new);
+    let secret = |key| settings.given(key).map(SecretText::new);
     let backend = match directory {
         Some(path) => {
             Backend::Directory(location(path, &bucket, access).map_err(|it| invalid(keys.endpoint, it))?)
@@ -118,13 +119,13 @@ fn credentials_key(backend: &Backend) -> &'static str {
 
 fn s3_options(settings: &Settings, keys: &StoreKeys, extras: S3Extras) -> Result<S3Options, ConfigError> {
     let is_default = |class: &str| DEFAULT_PROVIDERS.contains(&class.rsplit('.').next().unwrap_or(class));
-    if text(settings, keys.provider).is_some_and(|class| !is_default(class)) {
+    if settings.given(keys.provider).is_some_and(|class| !is_default(class)) {
         let reason = format!(
             "Only the default provider is supported. Remove the key, and set {ACCESS_KEY} if necessary"
         );
         return Err(invalid(keys.provider, reason));
     }
-    let pair = match (text(settings, ACCESS_KEY), text(settings, SECRET_KEY)) {
+    let pair = match (settings.given(ACCESS_KEY), settings.given(SECRET_KEY)) {
         (None, None) => None,
         (Some(id), _) if !id.bytes().all(|byte| byte.is_ascii_graphic()) => {
             return Err(invalid(ACCESS_KEY, "It must consist of visible ASCII characters"));
@@ -147,7 +148,7 @@ fn name(settings: &Settings, key: &str) -> Result<String, ConfigError> {
     let missing = || {
         ConfigError::new(key, format!("Missing required configuration \"{key}\" which has no default value."))
     };
-    let name = text(settings, key).ok_or_else(missing)?;
+    let name = settings.given(key).ok_or_else(missing)?;
     let is_valid = name.len() <= 255
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));

@@ -3,6 +3,7 @@
 use klamm_connect_api::{ConfigDef, ConfigKey, ConfigType, Settings};
 use klamm_schema::{Format, ModelOptions};
 use klamm_schema_client::{Choice, SubjectNameStrategy};
+use klamm_service::config::keys::flag;
 
 use crate::converter::{Converter, Registered};
 use crate::plugin::{Invalid, Origin, Part};
@@ -60,25 +61,21 @@ pub(super) fn definition(format: Format) -> ConfigDef {
         ConfigKey::new("schema.registry.basic.auth.user.info", Password, "The same as basic.auth.user.info."),
         ConfigKey::new("bearer.auth.credentials.source", String, "STATIC_TOKEN."),
         ConfigKey::new("bearer.auth.token", Password, "A bearer token for the registry."),
-        boolean("auto.register.schemas", "true", "Whether a new schema is registered."),
-        boolean("normalize.schemas", "false", "Whether the registry normalizes schemas."),
-        boolean(
-            "use.latest.version",
-            "false",
-            "Without auto.register.schemas: write with the latest version.",
-        ),
+        flag("auto.register.schemas", "true", "Whether a new schema is registered."),
+        flag("normalize.schemas", "false", "Whether the registry normalizes schemas."),
+        flag("use.latest.version", "false", "Without auto.register.schemas: write with the latest version."),
         ConfigKey::new("use.schema.id", Int, "Without auto.register.schemas: write with this schema.")
             .default("-1"),
         ConfigKey::new("latest.cache.ttl.sec", Int, "How long the latest version is used.").default("60"),
         ConfigKey::new("key.subject.name.strategy", Class, strategy).default(TOPIC_STRATEGY),
         ConfigKey::new("value.subject.name.strategy", Class, strategy).default(TOPIC_STRATEGY),
-        boolean("connect.meta.data", "true", "Whether schemas keep Connect's types in connect.* properties."),
-        boolean(
+        flag("connect.meta.data", "true", "Whether schemas keep Connect's types in connect.* properties."),
+        flag(
             "scrub.invalid.names",
             "false",
             "Whether characters that the format forbids in names are replaced.",
         ),
-        boolean(
+        flag(
             "ignore.default.for.nullables",
             "false",
             "Whether a null is written although it has a default value.",
@@ -86,17 +83,15 @@ pub(super) fn definition(format: Format) -> ConfigDef {
     ];
     let own = match format {
         Format::Avro => {
-            vec![boolean(ENHANCED_AVRO, "false", "Supported for schemas without unions of several types.")]
+            vec![flag(ENHANCED_AVRO, "false", "Supported for schemas without unions of several types.")]
         }
         Format::Protobuf => vec![
-            boolean("optional.for.nullables", "false", "Whether an optional field is marked optional."),
-            boolean("wrapper.for.nullables", "false", "Whether an optional primitive has a wrapper type."),
+            flag("optional.for.nullables", "false", "Whether an optional field is marked optional."),
+            flag("wrapper.for.nullables", "false", "Whether an optional primitive has a wrapper type."),
         ],
-        _ => vec![boolean(
-            "replace.null.with.default",
-            "true",
-            "Whether a null is written as its default value.",
-        )],
+        _ => {
+            vec![flag("replace.null.with.default", "true", "Whether a null is written as its default value.")]
+        }
     };
     let fixed = fixed(format)
         .map(|(key, value)| ConfigKey::new(key, String, "Only the default is supported.").default(value));
@@ -151,8 +146,4 @@ fn fixed(format: Format) -> impl Iterator<Item = (&'static str, &'static str)> {
         .iter()
         .filter(move |(only, ..)| only.is_none_or(|only| only == format))
         .map(|(_, key, value)| (*key, *value))
-}
-
-fn boolean(name: &str, default: &'static str, documentation: &'static str) -> ConfigKey {
-    ConfigKey::new(name, ConfigType::Boolean, documentation).default(default)
 }
