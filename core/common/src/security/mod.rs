@@ -3,6 +3,8 @@
 pub mod acl;
 pub mod assertion;
 mod claims;
+#[doc(hidden)]
+pub mod client_credentials;
 pub mod delegation;
 pub mod jaas;
 mod jose;

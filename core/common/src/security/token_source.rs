@@ -8,11 +8,10 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use klamm_wire::{Secret, Str};
 
 use super::assertion::{self, Assertion, AssertionGrant};
+use super::client_credentials::{ClientCredentials, token_in_fields};
 use super::jaas::LoginModule;
 use super::jose::{self, Object};
 use super::oauth_settings::{Settings, file_path};
@@ -103,8 +102,8 @@ impl TokenSource {
         let find = |keys: &[&str], option: &str| {
             keys.iter().find_map(|key| settings.text(key)).or_else(|| settings.option(option).map(Str::from))
         };
-        let parameter = |name: &str, value: &Option<Str>, kept: &str| {
-            value.as_ref().map(|value| format!("&{name}={}", form_encoded(value, kept))).unwrap_or_default()
+        let parameter = |name: &str, value: &Option<Str>| {
+            value.as_ref().map(|value| format!("&{name}={}", form_encoded(value, ""))).unwrap_or_default()
         };
         let id = find(&[ID, "sasl.oauthbearer.client.id"], "clientId");
         let secret = find(&[SECRET, "sasl.oauthbearer.client.secret"], "clientSecret");
@@ -113,7 +112,7 @@ impl TokenSource {
         if is_jwt_bearer
             || settings.text(assertion::FILE).or_else(|| settings.text(assertion::ISSUER)).is_some()
         {
-            let scope = parameter("scope", &scope, "");
+            let scope = parameter("scope", &scope);
             let form = match is_jwt_bearer {
                 true => format!(
                     "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer{scope}&assertion="
@@ -121,7 +120,7 @@ impl TokenSource {
                 false => format!(
                     "grant_type=client_credentials{}{scope}&client_assertion_type=\
                      urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer&client_assertion=",
-                    parameter("client_id", &id, "")
+                    parameter("client_id", &id)
                 ),
             };
             let assertion = Assertion::read(settings)?;
@@ -136,11 +135,16 @@ impl TokenSource {
             let value = value.ok_or_else(|| ConfigError::value(key, reason))?;
             Ok::<_, ConfigError>(if is_encoded { form_encoded(&value, "") } else { String::from(&*value) })
         };
-        let user = format!("{}:{}", needed(ID, id)?, needed(SECRET, secret)?);
+        let (id, secret) = (needed(ID, id)?, needed(SECRET, secret)?);
         // Without `header.urlencode` Kafka sends the scope as it is, so a scope that is already encoded has to stay intact.
-        let scope = parameter("scope", &scope, if is_encoded { "" } else { "%+&=" });
-        let form = format!("grant_type=client_credentials{scope}").into();
-        Ok(Self::Server(Box::new(TokenServer { url, user: (&*STANDARD.encode(user)).into(), form, tls })))
+        let scope = scope.map(|scope| form_encoded(&scope, if is_encoded { "" } else { "%+&=" }));
+        let client = ClientCredentials { id: &id, secret: &secret, encoded_scope: scope.as_deref() };
+        Ok(Self::Server(Box::new(TokenServer {
+            url,
+            user: (&*client.basic()).into(),
+            form: client.form().into(),
+            tls,
+        })))
     }
 
     fn unsigned(settings: Settings<'_>) -> Result<Self, ConfigError> {
@@ -173,12 +177,7 @@ pub fn form_encoded(text: &str, kept: &str) -> String {
 /// The token in a token endpoint's response. Kafka: `JwtResponseParser`.
 #[must_use]
 pub fn token_in(answer: &str) -> Option<Secret> {
-    let answer: BTreeMap<String, &serde_json::value::RawValue> =
-        serde_json::from_str(answer.trim_start_matches('\u{feff}')).ok()?;
-    ["access_token", "id_token"].iter().find_map(|name| {
-        let token: String = serde_json::from_str(answer.get(*name)?.get()).ok()?;
-        Some(token.trim()).filter(|token| !token.is_empty()).map(Secret::from)
-    })
+    token_in_fields(answer, &["access_token", "id_token"])
 }
 
 /// When a token ends, in milliseconds since 1970. `None` for one that does not say so.

@@ -1,5 +1,6 @@
-//! OAuth's client credentials grant. A token is used until the server refuses it.
+//! The keys and the calls for OAuth's client credentials grant. A token is used until the server refuses it.
 
+use klamm_common::security::client_credentials::{ClientCredentials, token_in_fields};
 use klamm_connect_api::{Call, ConfigError, Settings};
 use klamm_service::Secret;
 use klamm_service::http::header::{AUTHORIZATION, CONTENT_TYPE};
@@ -39,17 +40,15 @@ impl Oauth {
             CONTENT_TYPE,
             HeaderValue::from_static("application/x-www-form-urlencoded"),
         )]);
-        let mut fields = vec![("grant_type", "client_credentials")];
-        fields.extend(settings.given("oauth2.client.scope").map(|scope| ("scope", scope)));
-        if settings.is(keys.mode, "url") {
-            fields.extend([("client_id", id), ("client_secret", secret)]);
+        let scope = settings.given("oauth2.client.scope").map(|scope| web::encoded(scope.as_bytes()));
+        let client = ClientCredentials { id, secret, encoded_scope: scope.as_deref() };
+        let form = if settings.is(keys.mode, "url") {
+            client.form_with_secret()
         } else {
-            headers.insert(AUTHORIZATION, web::basic(id, secret));
-        }
-        let form = Vec::from_iter(
-            fields.iter().map(|(name, value)| format!("{name}={}", web::encoded(value.as_bytes()))),
-        );
-        let (form, property) = (Secret(form.join("&").into()), required(keys.property)?.to_owned());
+            headers.insert(AUTHORIZATION, web::secret(keys.mode, &format!("Basic {}", client.basic()))?);
+            client.form()
+        };
+        let (form, property) = (Secret(form.into()), required(keys.property)?.to_owned());
         Ok(Self { url_key: keys.url, url, headers, form, property, token: None, is_proven: false })
     }
 
@@ -66,9 +65,8 @@ impl Oauth {
                 Trouble::Fatal(reason)
             });
         }
-        let body: serde_json::Value = serde_json::from_slice(&response.body).unwrap_or_default();
-        let token =
-            body[&self.property].as_str().and_then(|token| web::secret("", &format!("Bearer {token}")).ok());
+        let token = token_in_fields(&String::from_utf8_lossy(&response.body), &[&self.property]);
+        let token = token.and_then(|token| web::secret("", &format!("Bearer {}", token.text()?)).ok());
         let missing = || Trouble::Fatal(format!("The OAuth response has no token in {}", self.property));
         (self.token, self.is_proven) = (Some(token.ok_or_else(missing)?), false);
         Ok(())
