@@ -1,5 +1,7 @@
 //! A Kafka client machine as a field of a service.
 
+mod coordinator_watch;
+
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::fmt;
@@ -13,6 +15,8 @@ use klamm_wire::Str;
 use crate::cx::Cx;
 use crate::definition::DefinedCluster;
 use crate::edge::{ClientId, ClusterId, Effect, Input};
+use coordinator_watch::CoordinatorWatch;
+pub use coordinator_watch::MissingCoordinator;
 
 /// The name of the cluster of a service that has only one.
 pub const DEFAULT_CLUSTER: &str = "default";
@@ -110,6 +114,7 @@ pub struct Client<M: ClientMachine> {
     machine: M,
     outcomes: VecDeque<M::Outcome>,
     refusal: Option<LoginError>,
+    coordinator: CoordinatorWatch,
 }
 
 impl<M: ClientMachine> Client<M> {
@@ -156,6 +161,11 @@ impl<M: ClientMachine> Client<M> {
         match input {
             Input::Kafka(id, _) if *id == self.id => {
                 if let Input::Kafka(_, input) = std::mem::replace(input, Input::Wake) {
+                    if let ClientInput::Response(_, _, response) = &input
+                        && let Some(warning) = self.coordinator.on_response(cx.now.monotonic, response)
+                    {
+                        cx.observe(warning);
+                    }
                     self.handle(cx, widen(input));
                 }
             }
@@ -183,7 +193,10 @@ impl<M: ClientMachine> Client<M> {
         for effect in effects {
             let effect = match effect {
                 ClientEffect::Connect(node) => ClientEffect::Connect(node),
-                ClientEffect::Send(node, request) => ClientEffect::Send(node, request),
+                ClientEffect::Send(node, request) => {
+                    self.coordinator.on_request(&request.body);
+                    ClientEffect::Send(node, request)
+                }
                 ClientEffect::Disconnect(node) => ClientEffect::Disconnect(node),
                 ClientEffect::Refused(node, error) => {
                     self.refusal = Some(error.clone());
@@ -209,6 +222,12 @@ impl<M: ClientMachine> Client<M> {
         self.refusal.take()
     }
 
+    /// The coordinator that the cluster has lacked when this client last asked for one.
+    #[doc(hidden)]
+    pub fn missing_coordinator(&self) -> Option<MissingCoordinator> {
+        self.coordinator.missing()
+    }
+
     /// When the service has to be woken for this client.
     pub fn next_deadline(&self) -> Option<Timestamp> {
         if self.outcomes.is_empty() { self.machine.next_deadline() } else { Some(Timestamp(0)) }
@@ -230,14 +249,19 @@ impl<M: ClientMachine> Client<M> {
         cx.effects.push(Effect::CloseClient(self.id));
     }
 
-    fn start<C>(
+    pub(crate) fn has_outcome(&self) -> bool {
+        !self.outcomes.is_empty()
+    }
+
+    pub(crate) fn start<C>(
         cx: &mut Cx<'_, C>,
         spec: ClientSpec,
         cluster: ClusterConfig,
         create: impl FnOnce(ClusterConfig, Rng) -> M,
     ) -> Self {
         let machine = create(cluster, Rng::new(cx.rng.bits()));
-        Self { id: cx.open_client(spec), machine, outcomes: VecDeque::new(), refusal: None }
+        let (id, coordinator) = (cx.open_client(spec), CoordinatorWatch::default());
+        Self { id, machine, outcomes: VecDeque::new(), refusal: None, coordinator }
     }
 
     fn handle<C>(&mut self, cx: &mut Cx<'_, C>, input: ClientInput<M::Command>) {

@@ -101,6 +101,10 @@ mod edge;
 mod event;
 mod exchange;
 mod metrics;
+#[doc(hidden)]
+pub mod routes;
+#[doc(hidden)]
+pub mod state_topic;
 mod store;
 
 use std::fmt::Debug;
@@ -112,6 +116,8 @@ pub use klamm_common::security::Principal;
 pub use klamm_common::time::{Now, Timestamp};
 pub use klamm_wire::{Secret, Str};
 
+#[doc(hidden)]
+pub use client::MissingCoordinator;
 pub use client::{Client, ClientSpec, DEFAULT_CLUSTER, Identity, UnknownCluster};
 pub use collector::{Collected, Collector};
 pub use cx::{Cx, Environment, Instance};
