@@ -3,6 +3,7 @@
 //! A type is a primitive, a name in [`TYPES`], `[T]` for an array, `<T>` for a v3 list, or `A|B` for an enumeration. A field
 //! whose name ends with `?` is optional and may be null. `..T` includes the fields of `T`.
 
+use klamm_service::routes::RouteEntry;
 use serde_json::{Map, Value, json};
 
 use crate::consumer::Operation;

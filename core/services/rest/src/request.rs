@@ -7,6 +7,7 @@ use bytes::Bytes;
 use klamm_client::admin::{AdminCall, AdminReply};
 use klamm_service::http::header::{CONTENT_TYPE, HOST, RETRY_AFTER, WWW_AUTHENTICATE};
 use klamm_service::http::{HeaderName, HeaderValue, StatusCode};
+use klamm_service::routes::BASIC_CHALLENGE;
 use klamm_service::{ClientId, Cx, ExchangeId, HttpEffect, RequestHead, ResponseHead};
 use klamm_wire::Str;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
@@ -192,7 +193,7 @@ impl Response {
     pub(crate) fn error(content_type: &'static str, error: &Error) -> Self {
         let response = Self::new(error.code.status(), content_type, error.to_json().to_string());
         match error.code {
-            Code::AUTHENTICATION => response.with(WWW_AUTHENTICATE, "Basic realm=\"klamm\""),
+            Code::AUTHENTICATION => response.with(WWW_AUTHENTICATE, BASIC_CHALLENGE),
             Code::OVERLOADED | Code::RETRIABLE => response.with(RETRY_AFTER, "1"),
             _ => response,
         }

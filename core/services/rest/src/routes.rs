@@ -2,6 +2,7 @@
 
 use klamm_service::RequestHead;
 use klamm_service::http::StatusCode;
+use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
 use klamm_wire::Str;
 use serde_json::{Value, json};
 
@@ -52,21 +53,19 @@ impl Endpoint {
     pub(crate) fn status(&self) -> StatusCode {
         self.types().1.parse().expect("a signature has a status")
     }
+}
 
-    fn parts(&self) -> impl Iterator<Item = &'static str> {
-        self.path.split('/').filter(|part| !part.is_empty())
+impl RouteEntry for Endpoint {
+    fn method(&self) -> &'static str {
+        self.method
     }
 
-    pub(crate) fn parameters(&self) -> impl Iterator<Item = (usize, &'static str)> {
-        let name = |part: &'static str| part.strip_prefix('{')?.strip_suffix('}');
-        self.parts().enumerate().filter_map(move |(index, part)| Some((index, name(part)?)))
+    fn path(&self) -> &'static str {
+        self.path
     }
 
-    fn matches(&self, segments: &[impl AsRef<str>]) -> bool {
-        let mut parts = self.parts();
-        let fits = |segment: &str, part: &str| part.starts_with('{') || part == segment;
-        segments.iter().all(|it| parts.next().is_some_and(|part| fits(it.as_ref(), part)))
-            && parts.next().is_none()
+    fn answers_head(&self) -> bool {
+        matches!(self.action, Admin(_))
     }
 }
 
@@ -77,16 +76,13 @@ pub(crate) type Found = (&'static Endpoint, Parameters);
 pub(crate) fn find(head: &RequestHead) -> Result<Found, Error> {
     let unknown = || Code::NOT_FOUND.because("there is no such endpoint; /openapi.json lists them");
     let segments = head.segments().ok_or_else(unknown)?;
-    let accepts = |it: &Endpoint| match head.method.as_str() {
-        "HEAD" => it.method == "GET" && matches!(it.action, Admin(_)),
-        method => it.method == method,
-    };
-    let Some(endpoint) = ENDPOINTS.iter().find(|it| accepts(it) && it.matches(&segments)) else {
-        return Err(match allowed_methods(head).as_str() {
-            "" => unknown(),
-            allowed => Code::METHOD.because(format_args!("this path allows {allowed}")),
-        });
-    };
+    let endpoint =
+        RouteTable::new(ENDPOINTS).find(head.method.as_str(), &segments).map_err(|error| match error {
+            RouteError::NotFound => unknown(),
+            RouteError::MethodNotAllowed(_) => {
+                Code::METHOD.because(format_args!("this path allows {}", allowed_methods(head)))
+            }
+        })?;
     if head.uri.path_and_query().is_some_and(|target| target.as_str().len() > TEXT_BYTES_MAX) {
         return Err(Code::BAD_REQUEST.because("the URL is too long"));
     }
@@ -96,10 +92,8 @@ pub(crate) fn find(head: &RequestHead) -> Result<Found, Error> {
 /// The value of the header `Allow`.
 pub(crate) fn allowed_methods(head: &RequestHead) -> String {
     let segments = head.segments().unwrap_or_default();
-    let mut methods: Vec<_> =
-        ENDPOINTS.iter().filter(|it| it.matches(&segments)).map(|it| it.method).collect();
+    let mut methods = RouteTable::new(ENDPOINTS).allowed_methods(&segments);
     methods.sort_unstable();
-    methods.dedup();
     methods.join(", ")
 }
 

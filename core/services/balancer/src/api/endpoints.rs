@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use klamm_common::types::BrokerId;
 use klamm_java::Regex;
 use klamm_service::http::{Method, StatusCode};
+use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
 use klamm_wire::Str;
 use serde_json::Value;
 
@@ -17,25 +18,41 @@ use crate::journal::Limits;
 use crate::order::{Order, Strategy};
 use crate::planner::{Goal, Scope};
 
-/// Each endpoint with the role that it needs. Those for `Role::Admin` take POST, and the others GET.
-const ENDPOINTS: &[(&str, Role)] = &[
-    ("kafka_cluster_state", Role::Viewer),
-    ("user_tasks", Role::Viewer),
-    ("state", Role::User),
-    ("load", Role::User),
-    ("partition_load", Role::User),
-    ("proposals", Role::User),
-    ("rebalance", Role::Admin),
-    ("add_broker", Role::Admin),
-    ("remove_broker", Role::Admin),
-    ("demote_broker", Role::Admin),
-    ("remove_disks", Role::Admin),
-    ("fix_offline_replicas", Role::Admin),
-    ("topic_configuration", Role::Admin),
-    ("stop_proposal_execution", Role::Admin),
-    ("pause_sampling", Role::Admin),
-    ("resume_sampling", Role::Admin),
-    ("admin", Role::Admin),
+/// The name of an endpoint, and the role that it needs.
+struct Endpoint(&'static str, Role);
+
+impl RouteEntry for Endpoint {
+    fn method(&self) -> &'static str {
+        if self.1 == Role::Admin { "POST" } else { "GET" }
+    }
+
+    fn path(&self) -> &'static str {
+        self.0
+    }
+
+    fn answers_head(&self) -> bool {
+        false
+    }
+}
+
+const ENDPOINTS: &[Endpoint] = &[
+    Endpoint("kafka_cluster_state", Role::Viewer),
+    Endpoint("user_tasks", Role::Viewer),
+    Endpoint("state", Role::User),
+    Endpoint("load", Role::User),
+    Endpoint("partition_load", Role::User),
+    Endpoint("proposals", Role::User),
+    Endpoint("rebalance", Role::Admin),
+    Endpoint("add_broker", Role::Admin),
+    Endpoint("remove_broker", Role::Admin),
+    Endpoint("demote_broker", Role::Admin),
+    Endpoint("remove_disks", Role::Admin),
+    Endpoint("fix_offline_replicas", Role::Admin),
+    Endpoint("topic_configuration", Role::Admin),
+    Endpoint("stop_proposal_execution", Role::Admin),
+    Endpoint("pause_sampling", Role::Admin),
+    Endpoint("resume_sampling", Role::Admin),
+    Endpoint("admin", Role::Admin),
 ];
 const SUBSTATES: [&str; 4] = ["monitor", "executor", "analyzer", "anomaly_detector"];
 /// The most patterns in the body of `topic_configuration`.
@@ -70,17 +87,18 @@ pub(super) struct TaskFilter {
 pub(super) fn find(config: &Config, method: &Method, path: &str) -> Result<(&'static str, Role), Error> {
     let name =
         path.strip_prefix(&config.url_prefix).and_then(|rest| rest.strip_prefix('/')).unwrap_or_default();
-    let Some(&(name, role)) =
-        ENDPOINTS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name.trim_end_matches('/')))
-    else {
-        let known: Vec<_> = ENDPOINTS.iter().map(|(name, _)| *name).collect();
-        let message = format!("unknown endpoint; {}/ has {}", config.url_prefix, known.join(", "));
-        return Err(Error::new(StatusCode::NOT_FOUND, message));
-    };
-    let expected = if role == Role::Admin { Method::POST } else { Method::GET };
-    match *method == expected {
-        true => Ok((name, role)),
-        false => Err(Error::new(StatusCode::METHOD_NOT_ALLOWED, format!("{name} takes {expected} requests"))),
+    let name = name.trim_end_matches('/');
+    match RouteTable::new(ENDPOINTS).ignoring_case().find(method.as_str(), &[name]) {
+        Ok(&Endpoint(name, role)) => Ok((name, role)),
+        Err(RouteError::MethodNotAllowed(allowed)) => {
+            let message = format!("{} takes {} requests", name.to_ascii_lowercase(), allowed.join(", "));
+            Err(Error::new(StatusCode::METHOD_NOT_ALLOWED, message))
+        }
+        Err(RouteError::NotFound) => {
+            let known: Vec<_> = ENDPOINTS.iter().map(Endpoint::path).collect();
+            let message = format!("unknown endpoint; {}/ has {}", config.url_prefix, known.join(", "));
+            Err(Error::new(StatusCode::NOT_FOUND, message))
+        }
     }
 }
 

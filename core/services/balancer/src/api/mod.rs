@@ -16,6 +16,7 @@ use klamm_service::http::header::{
     CACHE_CONTROL, CONTENT_TYPE, SET_COOKIE, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };
 use klamm_service::http::{HeaderName, HeaderValue, StatusCode};
+use klamm_service::routes::BASIC_CHALLENGE;
 use klamm_service::{
     Body, Collected, Collector, Cx, ExchangeId, Input, RequestHead, ResponseHead, Timestamp, earliest,
 };
@@ -233,7 +234,7 @@ fn respond(cx: &mut Cx<'_, ()>, exchange: ExchangeId, task: Option<&str>, answer
     let cookie = task
         .filter(|_| answer.status == StatusCode::ACCEPTED)
         .map(|id| format!("{SESSION_COOKIE}={id}; Path=/; HttpOnly"));
-    let challenge = (answer.status == StatusCode::UNAUTHORIZED).then_some("Basic realm=\"klamm\"");
+    let challenge = (answer.status == StatusCode::UNAUTHORIZED).then_some(BASIC_CHALLENGE);
     for (name, value) in [
         (HeaderName::from_static(TASK_HEADER), task),
         (SET_COOKIE, cookie.as_deref()),

@@ -4,6 +4,7 @@ mod command;
 mod parse;
 pub(crate) mod plugins;
 mod response;
+mod routes;
 mod view;
 
 pub(crate) use command::{Change, Command, PutMode};

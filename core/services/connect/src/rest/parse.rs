@@ -1,14 +1,16 @@
 //! From an HTTP request to a [`Command`].
 
-use klamm_connect_api::{Config, Position, TaskId};
+use klamm_connect_api::{Config, Position};
 use klamm_connect_tasks::Unit;
 use klamm_service::RequestHead;
 use klamm_service::http::header::{CONTENT_TYPE, ORIGIN};
+use klamm_service::routes::{RouteEntry, RouteError};
 use klamm_wire::Str;
 use serde_json::{Map, Value};
 
-use super::command::{Change, Command, PutMode, Query};
+use super::command::{Change, Command, PutMode};
 use super::response::Response;
+use super::routes::{ROUTES, not_found};
 use crate::config::TargetState;
 use crate::storage::{Restart, properties};
 
@@ -27,92 +29,35 @@ pub(crate) struct Request<'a> {
 impl Request<'_> {
     pub(crate) fn command(&self) -> Result<Command, Response> {
         let segments = self.head.segments().ok_or_else(|| Response::error(400, "The path is not UTF-8"))?;
-        let path: Vec<&str> = segments.iter().map(AsRef::as_ref).collect();
-        let method = if self.head.method == "HEAD" { "GET" } else { self.head.method.as_str() };
-        self.route(method, &path)?.ok_or_else(|| {
-            let empty = Request { body: &[], ..*self };
-            match ["GET", "PUT", "POST"].iter().any(|method| !matches!(empty.route(method, &path), Ok(None)))
-            {
-                true => Response::error(405, "HTTP 405 Method Not Allowed"),
-                false => Response::error(404, "HTTP 404 Not Found"),
-            }
-        })
+        let route = ROUTES.find(self.head.method.as_str(), &segments).map_err(|error| match error {
+            RouteError::NotFound => not_found(),
+            RouteError::MethodNotAllowed(_) => Response::error(405, "HTTP 405 Method Not Allowed"),
+        })?;
+
+        let values: Vec<Str> = route.parameters().map(|(index, _)| Str::from(&*segments[index])).collect();
+        let (_, _, parse) = route;
+        parse(self, &values)
     }
 
-    fn route(&self, method: &str, path: &[&str]) -> Result<Option<Command>, Response> {
-        let query = Command::Query;
-        Ok(Some(match (method, path) {
-            ("GET", []) => query(Query::Root),
-            ("GET", ["health"]) => Command::Health,
-            ("GET", ["connectors"]) => {
-                query(Query::Connectors(self.head.query("expand").map(Into::into).collect()))
-            }
-            ("POST", ["connectors"]) => self.create()?,
-            // The host does not authenticate paths below `/internal`, so they all need a signature.
-            ("POST", ["internal", "connectors", name, "tasks"] | ["connectors", name, "tasks"]) => {
-                (self.verify)()?;
-                let configs =
-                    self.json()?.as_array().and_then(|tasks| tasks.iter().map(properties).collect());
-                let configs = configs.ok_or_else(|| invalid("The body must be a list of configurations"))?;
-                Command::Change((*name).into(), Change::Tasks(configs))
-            }
-            ("PUT", ["internal", "connectors", name, "fence"] | ["connectors", name, "fence"]) => {
-                (self.verify)()?;
-                Command::Fence((*name).into())
-            }
-            (_, ["connectors", name, rest @ ..]) => {
-                return self.route_connector(method, (*name).into(), rest);
-            }
-            ("GET", ["connector-plugins"]) => {
-                query(Query::Plugins { connectors_only: self.flag("connectorsOnly", true) })
-            }
-            ("GET", ["connector-plugins", plugin, "config"]) => query(Query::PluginConfig((*plugin).into())),
-            ("PUT", ["connector-plugins", plugin, "config", "validate"]) => self.validate(plugin)?,
-            ("GET", ["admin", "loggers"]) => Command::Loggers(None),
-            ("GET", ["admin", "loggers", logger]) => Command::Loggers(Some((*logger).into())),
-            ("PUT", ["admin", "loggers", logger]) => self.set_level(logger)?,
-            _ => return Ok(None),
-        }))
+    pub(super) fn task_configs(&self) -> Result<Change, Response> {
+        let configs = self.json()?.as_array().and_then(|tasks| tasks.iter().map(properties).collect());
+        configs.map(Change::Tasks).ok_or_else(|| invalid("The body must be a list of configurations"))
     }
 
-    fn route_connector(&self, method: &str, name: Str, path: &[&str]) -> Result<Option<Command>, Response> {
-        let change = |change| Command::Change(name.clone(), change);
-        let task = |number: &str| {
-            let task = number.parse().map_err(|_| Response::error(404, "HTTP 404 Not Found"));
-            task.map(|task| TaskId { connector: name.clone(), task })
-        };
-        Ok(Some(match (method, path) {
-            ("GET", []) => Command::Query(Query::Connector(name)),
-            ("DELETE", []) => change(Change::Delete),
-            ("GET", ["config"]) => Command::Query(Query::Config(name)),
-            ("PUT", ["config"]) => {
-                change(Change::Put(named(&name, &self.object()?.into())?, PutMode::Replace, None))
-            }
-            ("PATCH", ["config"]) => change(self.patch(&name)?),
-            ("GET", ["status"]) => Command::Query(Query::Status(name)),
-            ("PUT", ["pause"]) => change(Change::Target(TargetState::Paused)),
-            ("PUT", ["resume"]) => change(Change::Target(TargetState::Started)),
-            ("PUT", ["stop"]) => change(Change::Target(TargetState::Stopped)),
-            ("POST", ["restart"]) => match (self.flag("includeTasks", false), self.flag("onlyFailed", false))
-            {
-                (false, false) => Command::RestartUnit(Unit::Connector(name)),
-                (includes_tasks, only_failed) => {
-                    change(Change::Restart(Restart { includes_tasks, only_failed }))
-                }
-            },
-            ("GET", ["tasks"]) => Command::Query(Query::Tasks(name)),
-            ("GET", ["tasks", number, "status"]) => Command::Query(Query::TaskStatus(task(number)?)),
-            ("POST", ["tasks", number, "restart"]) => Command::RestartUnit(Unit::Task(task(number)?)),
-            ("GET", ["topics"]) => Command::Query(Query::Topics(name)),
-            ("PUT", ["topics", "reset"]) => Command::ResetTopics(name),
-            ("GET", ["offsets"]) => Command::ReadOffsets(name),
-            ("PATCH", ["offsets"]) => Command::AlterOffsets(name, Some(self.offsets()?)),
-            ("DELETE", ["offsets"]) => Command::AlterOffsets(name, None),
-            _ => return Ok(None),
-        }))
+    pub(super) fn replace(&self, name: &str) -> Result<Change, Response> {
+        Ok(Change::Put(named(name, &self.object()?.into())?, PutMode::Replace, None))
     }
 
-    fn create(&self) -> Result<Command, Response> {
+    pub(super) fn restart(&self, name: &Str) -> Command {
+        match (self.flag("includeTasks", false), self.flag("onlyFailed", false)) {
+            (false, false) => Command::RestartUnit(Unit::Connector(name.clone())),
+            (includes_tasks, only_failed) => {
+                Command::Change(name.clone(), Change::Restart(Restart { includes_tasks, only_failed }))
+            }
+        }
+    }
+
+    pub(super) fn create(&self) -> Result<Command, Response> {
         let body = Value::Object(self.object()?);
         let name = body["name"].as_str().unwrap_or_default().trim();
         if body["config"].is_null() {
@@ -128,7 +73,7 @@ impl Request<'_> {
         ))
     }
 
-    fn patch(&self, name: &str) -> Result<Change, Response> {
+    pub(super) fn patch(&self, name: &str) -> Result<Change, Response> {
         let body = self.object()?;
         let removed: Vec<_> =
             body.iter().filter(|(_, value)| value.is_null()).map(|(key, _)| (key.clone(), None)).collect();
@@ -136,7 +81,7 @@ impl Request<'_> {
         Ok(Change::Patch(removed.into_iter().chain(set).collect()))
     }
 
-    fn validate(&self, plugin: &str) -> Result<Command, Response> {
+    pub(super) fn validate(&self, plugin: &str) -> Result<Command, Response> {
         let config = flat(&self.object()?.into())?;
         let short = |name: &str| name.strip_suffix("Connector").unwrap_or(name).to_owned();
         match config.get("connector.class").filter(|class| !short(class).ends_with(&short(plugin))) {
@@ -147,7 +92,7 @@ impl Request<'_> {
         }
     }
 
-    fn offsets(&self) -> Result<Vec<(Position, Option<Position>)>, Response> {
+    pub(super) fn offsets(&self) -> Result<Vec<(Position, Option<Position>)>, Response> {
         let position = |value: &Value| -> Option<Position> {
             let field = |(name, value): (&String, &Value)| {
                 (!value.is_object() && !value.is_array()).then(|| (name.as_str().into(), value.clone()))
@@ -167,7 +112,7 @@ impl Request<'_> {
         })
     }
 
-    fn set_level(&self, logger: &str) -> Result<Command, Response> {
+    pub(super) fn set_level(&self, logger: &str) -> Result<Command, Response> {
         let body = Value::Object(self.object()?);
         let level = body["level"].as_str().ok_or_else(|| invalid("The body has no level"))?;
         if !LEVELS.contains(&level) {
@@ -182,7 +127,7 @@ impl Request<'_> {
         })
     }
 
-    fn flag(&self, name: &str, default: bool) -> bool {
+    pub(super) fn flag(&self, name: &str, default: bool) -> bool {
         self.head.query(name).next().map_or(default, |value| value.eq_ignore_ascii_case("true"))
     }
 

@@ -5,6 +5,7 @@ use klamm_schema::Format;
 use klamm_service::RequestHead;
 use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ALLOW, CONTENT_TYPE};
+use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
 use serde_json::json;
 
 use super::call::Call;
@@ -131,19 +132,19 @@ impl Endpoint {
             Err(error) => (error.into(), Vec::new()),
         }
     }
+}
 
-    /// The segments of the path, each with its name if it is a parameter.
-    pub(super) fn segments(&self) -> impl Iterator<Item = (&'static str, Option<&'static str>)> + use<> {
-        let segments = self.path.split('/').filter(|segment| !segment.is_empty());
-        segments.map(|segment| (segment, segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'))))
+impl RouteEntry for Endpoint {
+    fn method(&self) -> &'static str {
+        self.method
     }
 
-    fn matches(&self, path: &[impl AsRef<str>]) -> bool {
-        let mut given = path.iter();
-        let fits = |(segment, parameter): (&str, Option<&str>)| {
-            given.next().is_some_and(|given| parameter.is_some() || given.as_ref() == segment)
-        };
-        self.segments().all(fits) && given.next().is_none()
+    fn path(&self) -> &'static str {
+        self.path
+    }
+
+    fn answers_head(&self) -> bool {
+        false
     }
 }
 
@@ -159,20 +160,20 @@ pub(crate) fn route(
         }
         path => (DEFAULT_CONTEXT.to_owned(), path),
     };
-    let Some(endpoint) = ENDPOINTS.iter().find(|it| it.method == head.method.as_str() && it.matches(path))
-    else {
-        let allowed: Vec<&str> = ENDPOINTS.iter().filter(|it| it.matches(path)).map(|it| it.method).collect();
-        if allowed.is_empty() {
-            return Err(Code::NotFound.because("HTTP 404 Not Found").into());
-        }
-        let allowed = HeaderValue::try_from(allowed.join(", ")).expect("methods are ASCII");
-        return Err(Response::from(Code::MethodNotAllowed.because("HTTP 405 Method Not Allowed"))
-            .header(ALLOW, allowed));
-    };
-    let arguments =
-        endpoint.segments().zip(path).filter_map(|((_, name), value)| Some((name?, value.to_string())));
-    let arguments = arguments.collect();
+    let endpoint = RouteTable::new(ENDPOINTS).find(head.method.as_str(), path).map_err(rejection)?;
+    let arguments = endpoint.parameters().map(|(index, name)| (name, path[index].to_string())).collect();
     Ok((endpoint, Request { head, body, context, arguments, declared: endpoint.query }))
+}
+
+fn rejection(error: RouteError) -> Response {
+    match error {
+        RouteError::NotFound => Code::NotFound.because("HTTP 404 Not Found").into(),
+        RouteError::MethodNotAllowed(allowed) => {
+            let allowed = HeaderValue::try_from(allowed.join(", ")).expect("methods are ASCII");
+            Response::from(Code::MethodNotAllowed.because("HTTP 405 Method Not Allowed"))
+                .header(ALLOW, allowed)
+        }
+    }
 }
 
 fn root(_: &mut Call<'_>) -> Result<Response> {

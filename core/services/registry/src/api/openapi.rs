@@ -1,5 +1,6 @@
 //! The OpenAPI description: the table of endpoints, and the parameters and schemas in `components.json`.
 
+use klamm_service::routes::RouteEntry;
 use serde_json::{Map, Value, json};
 
 use super::endpoints::Endpoint;
@@ -31,7 +32,7 @@ fn content(schema: &str) -> Value {
 }
 
 fn operation(endpoint: &Endpoint) -> Value {
-    let in_path = endpoint.segments().filter_map(|(_, name)| Some(format!("path.{}", name?)));
+    let in_path = endpoint.parameters().map(|(_, name)| format!("path.{name}"));
     let parameters = in_path.chain(endpoint.query.iter().map(|name| format!("query.{name}")));
     let parameters: Vec<Value> =
         parameters.map(|name| json!({"$ref": format!("#/components/parameters/{name}")})).collect();

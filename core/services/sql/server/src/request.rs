@@ -2,8 +2,9 @@
 
 use klamm_common::types::Offset;
 use klamm_service::RequestHead;
+use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ACCEPT, HOST, ORIGIN, UPGRADE};
-use klamm_service::http::{HeaderValue, Method};
+use klamm_service::routes::{RouteError, RouteTable};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -36,38 +37,48 @@ pub(crate) enum Path {
     Reports,
 }
 
+/// Gets the segments of the path.
+type Parser = fn(&[&str]) -> Path;
+
+const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(&[
+    ("GET", "/", |_| Path::Root),
+    ("POST", "/ksql", |_| Path::Ksql),
+    ("POST", "/query", |_| Path::Query),
+    ("POST", "/query-stream", |_| Path::QueryStream),
+    ("POST", "/inserts-stream", |_| Path::Inserts),
+    ("POST", "/close-query", |_| Path::CloseQuery),
+    ("POST", "/ksql/terminate", |_| Path::Terminate),
+    ("GET", "/ws/query", |_| Path::WebSocket),
+    ("GET", "/info", |_| Path::Info),
+    ("GET", "/healthcheck", |_| Path::Health),
+    ("GET", "/v1/metadata", |_| Path::Metadata),
+    ("GET", "/v1/metadata/id", |_| Path::MetadataId),
+    ("GET", "/clusterStatus", |_| Path::ClusterStatus),
+    ("GET", "/status", |_| Path::Status(None)),
+    ("GET", "/status/{id...}", |path| Path::Status(Some(path[1..].join("/")))),
+    ("GET", "/is_valid_property/{name}", |path| Path::Property(path[1].into())),
+    ("POST", STATE_PATH, |_| Path::State),
+    ("GET", REPORTS_PATH, |_| Path::Reports),
+]);
+
 impl Path {
     pub(crate) fn of(head: &RequestHead) -> Result<Self, Error> {
-        let segments = head.segments().unwrap_or_default();
+        let unknown = || Code::NOT_FOUND.because("the API has no such path; send statements to /ksql");
+        let segments = head.segments().ok_or_else(unknown)?;
         let segments: Vec<&str> = segments.iter().map(|segment| &**segment).collect();
-        let (path, method) = match segments[..] {
-            ["ksql"] => (Self::Ksql, Method::POST),
-            ["query"] => (Self::Query, Method::POST),
-            ["query-stream"] => (Self::QueryStream, Method::POST),
-            ["inserts-stream"] => (Self::Inserts, Method::POST),
-            ["close-query"] => (Self::CloseQuery, Method::POST),
-            ["ksql", "terminate"] => (Self::Terminate, Method::POST),
-            ["ws", "query"] => (Self::WebSocket, Method::GET),
-            ["info"] => (Self::Info, Method::GET),
-            ["healthcheck"] => (Self::Health, Method::GET),
-            ["v1", "metadata"] => (Self::Metadata, Method::GET),
-            ["v1", "metadata", "id"] => (Self::MetadataId, Method::GET),
-            ["clusterStatus"] => (Self::ClusterStatus, Method::GET),
-            ["status"] => (Self::Status(None), Method::GET),
-            ["status", ref id @ ..] => (Self::Status(Some(id.join("/"))), Method::GET),
-            ["is_valid_property", name] => (Self::Property(name.into()), Method::GET),
-            _ => match head.uri.path() {
-                "/" => (Self::Root, Method::GET),
-                STATE_PATH => (Self::State, Method::POST),
-                REPORTS_PATH => (Self::Reports, Method::GET),
-                _ => {
-                    return Err(Code::NOT_FOUND.because("the API has no such path; send statements to /ksql"));
-                }
-            },
-        };
-        match head.method == method || (&head.method, &method) == (&Method::HEAD, &Method::GET) {
-            true => Ok(path),
-            false => Err(Code::METHOD.because(format_args!("this path needs the method {method}"))),
+
+        // The root and the paths between servers have one spelling only.
+        if matches!(segments[..], [] | ["klamm", ..])
+            && !["/", STATE_PATH, REPORTS_PATH].contains(&head.uri.path())
+        {
+            return Err(unknown());
+        }
+        match ROUTES.find(head.method.as_str(), &segments) {
+            Ok((_, _, parse)) => Ok(parse(&segments)),
+            Err(RouteError::NotFound) => Err(unknown()),
+            Err(RouteError::MethodNotAllowed(allowed)) => {
+                Err(Code::METHOD.because(format_args!("this path needs the method {}", allowed.join(", "))))
+            }
         }
     }
 
@@ -137,6 +148,8 @@ pub(crate) fn foreign_origin(head: &RequestHead, config: &Config) -> Result<Opti
 
 #[cfg(test)]
 mod tests {
+    use klamm_service::http::Method;
+
     use super::*;
 
     fn post(path: &str, headers: &[(&'static str, &'static str)]) -> RequestHead {
