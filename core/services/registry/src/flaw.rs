@@ -20,6 +20,8 @@ pub enum RegistryFlaw {
     ReadWithoutCatchUp,
     /// The leader does not replace a producer that has failed.
     ProducerNotReplaced,
+    /// The leader waits for its barrier record, also if compaction has removed it.
+    CompactedBarrierAwaited,
 }
 
 impl RegistryFlaw {

@@ -30,6 +30,7 @@ bugs! {
     CompatibilityCheckedOnce "compatibility-checked-once" "a registration that had to wait is not checked again",
     ReadWithoutCatchUp "read-without-catch-up" "an instance answers reads before it has caught up",
     ProducerNotReplaced "producer-not-replaced" "the leader does not replace a producer that has failed",
+    CompactedBarrierAwaited "compacted-barrier-awaited" "the leader waits for a barrier record that compaction has removed",
 }
 
 pub(crate) struct Registries;

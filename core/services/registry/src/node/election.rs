@@ -108,7 +108,7 @@ pub(super) struct Election {
     /// It stays the same during a rebalance, so that writes continue.
     pub(super) leader: Leader,
     /// Why the group has rejected this instance.
-    pub(super) problem: Option<String>,
+    rejection: Option<String>,
     member: Option<Client<GroupMember<RegistryProtocol>>>,
     join_at: Option<Timestamp>,
 }
@@ -124,6 +124,12 @@ impl Election {
     pub(super) fn leave(&mut self, cx: &mut Cx<'_, ()>) {
         (self.leader, self.join_at) = (Leader::Unknown, None);
         self.member.iter_mut().for_each(|member| member.command(cx, MemberCommand::Close));
+    }
+
+    /// Why this instance cannot take part in the election.
+    pub(super) fn problem(&self) -> Option<String> {
+        let missing = self.member.as_ref().and_then(Client::missing_coordinator);
+        missing.map(|missing| missing.to_string()).or_else(|| self.rejection.clone())
     }
 
     pub(super) fn has_left(&self) -> bool {
@@ -144,11 +150,11 @@ impl Election {
         let before = self.leader.clone();
         while let Some(outcome) = self.member.as_mut().and_then(Client::outcome) {
             match outcome {
-                MemberOutcome::Assigned(_, leader) => (self.leader, self.problem) = (leader, None),
+                MemberOutcome::Assigned(_, leader) => (self.leader, self.rejection) = (leader, None),
                 MemberOutcome::Lost => self.leader = Leader::Unknown,
                 MemberOutcome::Error(error) => {
                     cx.observe(Event::warn("cannot join the election").with("reason", error.to_string()));
-                    (self.leader, self.problem) = (Leader::Unknown, Some(error.to_string()));
+                    (self.leader, self.rejection) = (Leader::Unknown, Some(error.to_string()));
                     self.join_at = Some(cx.now.monotonic.after_ms(REJOIN_MS));
                     self.member.take().into_iter().for_each(|member| member.close(cx));
                 }

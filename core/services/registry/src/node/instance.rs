@@ -1,10 +1,11 @@
 //! The parts of an instance that requests use: the state, the election and the writer.
 
-use klamm_service::{Cx, Input, Timestamp, earliest};
+use klamm_service::state_topic::{StateEvent, StateTopic, TopicSetup};
+use klamm_service::{Cx, Event, Input, Timestamp, earliest};
 
 use super::election::{Election, Leader};
-use super::log::{Log, Progress};
-use super::setup::{Setup, TopicFacts};
+use super::log::Log;
+use super::setup::{self, TopicFacts};
 use super::writer::{Writer, Written};
 use crate::api::{Call, Endpoint, Request, Response, Sources};
 use crate::config::RegistryConfig;
@@ -25,44 +26,49 @@ pub(super) struct Instance {
     pub(super) log: Log,
     pub(super) election: Election,
     pub(super) writer: Writer,
-    setup: Option<Setup>,
+    setup: Option<TopicSetup>,
+    /// Whether this input has completed a write.
+    has_read_back: bool,
     is_stopping: bool,
 }
 
 impl Instance {
     pub(super) fn new(cx: &mut Cx<'_, ()>, config: RegistryConfig) -> Self {
         Self {
-            setup: Some(Setup::new(cx, &config)),
+            setup: Some(setup::start(cx, &config)),
             config,
             topic: TopicFacts::default(),
             log: Log::default(),
             election: Election::default(),
             writer: Writer::default(),
+            has_read_back: false,
             is_stopping: false,
         }
     }
 
     pub(super) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) -> Changes {
         self.drive_setup(cx, input);
-        let progress = self.log.drive(cx, input);
-        let has_new_leader = self.election.drive(cx, input, &self.config);
-        let mut written = None;
-        if progress == Progress::Replaced {
-            self.setup = Some(Setup::new(cx, &self.config));
-            written = self.writer.stop(cx);
+        self.log.topic.iter_mut().for_each(|topic| topic.drive(cx, input));
+        let mut changes = Changes::default();
+        while let Some(event) = self.log.topic.as_mut().and_then(|topic| topic.event(cx)) {
+            changes.has_progressed = true;
+            let written = self.on_event(cx, event);
+            changes.written = changes.written.or(written);
         }
-        if self.election.leader == Leader::This && self.setup.is_none() && !self.is_stopping {
-            self.writer.start(cx.now.monotonic);
-        } else if !RegistryFlaw::DeposedLeaderWrites.is_on(self.config.flaw) {
-            written = written.or(self.writer.stop(cx));
+
+        changes.has_progressed |= self.election.drive(cx, input, &self.config);
+        let Some(topic) = &mut self.log.topic else { return changes };
+        let is_leader = self.election.leader == Leader::This && self.setup.is_none() && !self.is_stopping;
+        if is_leader || (self.writer.is_on() && RegistryFlaw::DeposedLeaderWrites.is_on(self.config.flaw)) {
+            self.writer.run(cx, topic);
+        } else {
+            changes.written = changes.written.or(self.writer.stop(cx, topic));
         }
-        let was_idle = self.writer.is_idle();
-        written = written.or(self.writer.drive(cx, input, &self.log, &self.config));
-        let has_become_idle = self.writer.is_idle() && !was_idle;
-        if has_become_idle {
+
+        if std::mem::take(&mut self.has_read_back) && self.log.is_writable() {
             self.record_last_ids();
         }
-        Changes { has_progressed: progress != Progress::None || has_new_leader || has_become_idle, written }
+        changes
     }
 
     pub(super) fn stop(&mut self, cx: &mut Cx<'_, ()>) {
@@ -72,12 +78,10 @@ impl Instance {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {
-        let setup = self.setup.as_ref().and_then(Setup::next_deadline);
         earliest([
-            setup,
-            self.log.next_deadline(),
+            self.setup.as_ref().and_then(TopicSetup::next_deadline),
+            self.log.topic.as_ref().and_then(StateTopic::next_deadline),
             self.election.next_deadline(),
-            self.writer.next_deadline(),
         ])
     }
 
@@ -100,24 +104,48 @@ impl Instance {
     }
 
     fn drive_setup(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
-        let Some(result) = self.setup.as_mut().and_then(|setup| setup.drive(cx, input, &self.config)) else {
-            return;
-        };
-        self.setup.take().into_iter().for_each(|setup| setup.close(cx));
-        match result {
-            Ok(topic) => {
-                self.topic = topic;
+        match self.setup.as_mut().and_then(|setup| setup.drive(cx, input)) {
+            None => {}
+            Some(Ok(prepared)) => {
+                self.setup.take().into_iter().for_each(|setup| setup.close(cx));
+                self.topic = TopicFacts::new(prepared, &self.config);
                 self.log.open(cx, &self.config);
                 self.election.start(cx.now.monotonic);
             }
-            Err(reason) => cx.fail(reason),
+            Some(Err(error)) if error.is_retriable() => {
+                cx.observe(Event::warn("waiting for Kafka").with("reason", error.to_string()));
+            }
+            Some(Err(error)) => cx.fail(error),
         }
+    }
+
+    fn on_event(&mut self, cx: &mut Cx<'_, ()>, event: StateEvent) -> Option<Written> {
+        match event {
+            StateEvent::Records(records) => self.log.on_records(cx, &records),
+            StateEvent::Loaded => {
+                cx.observe(Event::info("schemas loaded").with("schemas", self.log.state.schema_count()));
+            }
+            StateEvent::Advanced => {}
+            StateEvent::Replaced => {
+                self.log.on_replaced(cx);
+                let earlier = self.setup.replace(setup::start(cx, &self.config));
+                earlier.into_iter().for_each(|setup| setup.close(cx));
+                return self.writer.stop(cx, self.log.topic.as_mut()?);
+            }
+            StateEvent::Unreadable(error) => {
+                cx.observe(Event::warn("cannot read the schemas topic").with("reason", error.to_string()));
+            }
+            StateEvent::Committed(ticket) => return Some(self.writer.on_committed(ticket)),
+            StateEvent::ReadBack => self.has_read_back = true,
+            StateEvent::WriteFailed(failure) => return self.writer.on_failed(cx, &self.config, failure),
+        }
+        None
     }
 
     fn record_last_ids(&mut self) {
         let records = self.log.state.unrecorded_last_ids();
         if !records.is_empty() {
-            self.writer.write(self.log.encode(&records));
+            self.log.write(self.log.encode(&records));
         }
     }
 }

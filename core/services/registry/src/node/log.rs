@@ -3,81 +3,67 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use klamm_client::consumer::{ConsumerRecord, RequestId};
-use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_client::consumer::ConsumerRecord;
 use klamm_common::types::Offset;
-use klamm_service::{Client, Cx, Event, Input, Timestamp};
+use klamm_service::state_topic::{StateFlaw, StateRecord, StateTopic, Ticket};
+use klamm_service::{Cx, Event, Timestamp};
 
-use super::setup::bounded;
+use super::{setup, writer};
 use crate::config::RegistryConfig;
+use crate::flaw::RegistryFlaw;
 use crate::model::parser::Parser;
 use crate::model::record::Record;
 use crate::model::state::State;
-
-/// A point in the topic that the state has to reach.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ticket {
-    /// The end that the partition's leader reports in the catch-up with this number. A deposed broker that does not know it
-    /// yet reports an old end, so no write may be decided on this alone.
-    End(u64),
-    /// The record at this offset.
-    Record(Offset),
-}
-
-/// The key and the value of a record.
-pub(super) type Encoded = (Bytes, Option<Bytes>);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Progress {
-    None,
-    /// A ticket may have been reached.
-    CaughtUp,
-    /// The topic was deleted and created again.
-    Replaced,
-}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log {
     pub(super) state: State,
     pub(super) parser: Parser,
     pub(super) skipped: u64,
-    reader: Option<Client<TopicReader>>,
-    is_loaded: bool,
+    /// Opened when the topic has been checked.
+    pub(super) topic: Option<StateTopic>,
     /// Other spellings of a key in the topic. Compaction compares bytes, so a change is written under each of them.
     spellings: BTreeMap<Vec<u8>, BTreeSet<Bytes>>,
     last_offset: Option<Offset>,
-    /// The numbers of the last catch-up that has ended, and of the last one that is needed.
-    reached: u64,
-    wanted: u64,
-    /// The one catch-up that runs, and when it began.
-    running: Option<(u64, Timestamp)>,
 }
 
 impl Log {
     pub(super) fn open(&mut self, cx: &mut Cx<'_, ()>, config: &RegistryConfig) {
-        self.reader = Some(Client::new(cx, |cluster, rng| {
-            TopicReader::new(ReaderConfig::new(bounded(cluster, config), config.topic.clone()), rng)
-        }));
-        self.maybe_catch_up(cx);
+        if self.topic.is_some() {
+            return;
+        }
+
+        let access = setup::access(cx, config);
+        let mut topic = StateTopic::open(cx, &access, config.topic.clone());
+        topic.enable_writes(writer::config(cx, config));
+        if RegistryFlaw::IdFromStaleRead.is_on(config.flaw) {
+            topic.inject(Some(StateFlaw::ReadBackSkipped));
+        } else if RegistryFlaw::CompactedBarrierAwaited.is_on(config.flaw) {
+            topic.inject(Some(StateFlaw::CompactedRecordAwaited));
+        }
+        self.topic = Some(topic);
     }
 
     pub(super) fn is_loaded(&self) -> bool {
-        self.is_loaded
+        self.topic.as_ref().is_some_and(StateTopic::is_loaded)
     }
 
+    /// Whether this instance is the writer, and its state is complete.
+    pub(super) fn is_writable(&self) -> bool {
+        self.topic.as_ref().is_some_and(StateTopic::is_writable)
+    }
+
+    pub(super) fn write(&mut self, records: Vec<StateRecord>) {
+        self.topic.as_mut().expect("a writable topic is open").write(records);
+    }
+
+    /// Before the topic is open, loading it reads to the end.
     pub(super) fn catch_up(&mut self, cx: &mut Cx<'_, ()>) -> Ticket {
-        // A catch-up that runs already may have asked for the end of the topic too early.
-        self.wanted = self.running.map_or(self.reached, |(number, _)| number) + 1;
-        self.maybe_catch_up(cx);
-        Ticket::End(self.wanted)
+        self.topic.as_mut().map(|topic| topic.catch_up(cx)).unwrap_or_default()
     }
 
-    pub(super) fn has_reached(&self, ticket: Ticket) -> bool {
-        self.is_loaded
-            && match ticket {
-                Ticket::End(number) => self.reached >= number,
-                Ticket::Record(offset) => self.last_offset >= Some(offset),
-            }
+    pub(super) fn has_reached(&self, ticket: &Ticket) -> bool {
+        self.topic.as_ref().is_some_and(|topic| topic.has_reached(ticket))
     }
 
     /// The offset of the last record that was read.
@@ -87,75 +73,29 @@ impl Log {
 
     /// Since when the reader has tried to reach the end of the topic.
     pub(super) fn waiting_since(&self) -> Option<Timestamp> {
-        self.running.map(|(_, since)| since)
+        self.topic.as_ref()?.catching_up_since()
     }
 
-    pub(super) fn encode(&self, records: &[Record]) -> Vec<Encoded> {
+    pub(super) fn encode(&self, records: &[Record]) -> Vec<StateRecord> {
         let mut encoded = Vec::new();
         for record in records {
             let (key, value) = (record.key(), record.value().map(Bytes::from));
             let others = self.spellings.get(&key).into_iter().flatten().cloned();
-            encoded.extend(others.chain([key.into()]).map(|key| (key, value.clone())));
+            let with_key = |key| StateRecord { partition: Some(0), key: Some(key), value: value.clone() };
+            encoded.extend(others.chain([key.into()]).map(with_key));
         }
         encoded
     }
 
-    pub(super) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) -> Progress {
-        self.reader.iter_mut().for_each(|reader| reader.drive(cx, input));
-        let mut progress = Progress::None;
-        while let Some(outcome) = self.reader.as_mut().and_then(Client::outcome) {
-            progress = progress.max(self.on_outcome(cx, outcome));
-        }
-        progress
+    pub(super) fn on_records(&mut self, cx: &mut Cx<'_, ()>, records: &[ConsumerRecord]) {
+        let records = records.iter().filter(|record| record.partition.partition == 0);
+        records.for_each(|record| self.apply(cx, record));
     }
 
-    pub(super) fn next_deadline(&self) -> Option<Timestamp> {
-        self.reader.as_ref()?.next_deadline()
-    }
-
-    fn on_outcome(&mut self, cx: &mut Cx<'_, ()>, outcome: ReaderOutcome) -> Progress {
-        let unreadable = |reason: String| Event::warn("cannot read the schemas topic").with("reason", reason);
-        match outcome {
-            ReaderOutcome::Records(records) => {
-                let records = records.iter().filter(|record| record.partition.partition == 0);
-                records.for_each(|record| self.apply(cx, record));
-                return Progress::CaughtUp;
-            }
-            ReaderOutcome::Loaded => {
-                self.is_loaded = true;
-                cx.observe(Event::info("schemas loaded").with("schemas", self.state.schema_count()));
-                return Progress::CaughtUp;
-            }
-            ReaderOutcome::CaughtUp(RequestId(number)) => {
-                (self.reached, self.running) = (number, None);
-                self.maybe_catch_up(cx);
-                return Progress::CaughtUp;
-            }
-            ReaderOutcome::Reset => {
-                cx.observe(Event::warn(
-                    "the schemas topic was deleted and created again; its schemas are lost",
-                ));
-                self.reader.take().into_iter().for_each(|reader| reader.close(cx));
-                self.state.clear();
-                let state = std::mem::take(&mut self.state);
-                *self = Self { state, reached: self.reached, wanted: self.wanted, ..Self::default() };
-                return Progress::Replaced;
-            }
-            ReaderOutcome::Unavailable(code) => cx.observe(unreadable(code.to_string())),
-            ReaderOutcome::Error(error) => cx.observe(unreadable(error.to_string())),
-            _ => {}
-        }
-        Progress::None
-    }
-
-    fn maybe_catch_up(&mut self, cx: &mut Cx<'_, ()>) {
-        if let Some(reader) = &mut self.reader
-            && self.running.is_none()
-            && self.wanted > self.reached
-        {
-            self.running = Some((self.wanted, cx.now.monotonic));
-            reader.command(cx, ReaderCommand::CatchUp(RequestId(self.wanted)));
-        }
+    pub(super) fn on_replaced(&mut self, cx: &mut Cx<'_, ()>) {
+        cx.observe(Event::warn("the schemas topic was deleted and created again; its schemas are lost"));
+        self.state.clear();
+        *self = Self { state: std::mem::take(&mut self.state), topic: self.topic.take(), ..Self::default() };
     }
 
     fn apply(&mut self, cx: &mut Cx<'_, ()>, read: &ConsumerRecord) {

@@ -144,12 +144,13 @@ impl Service for Registry {
             self.halt_at = Some(now.after_ms(LEAVE_MS));
         }
         let changes = self.instance.drive(cx, &mut input);
+        let has_changed = changes.has_progressed || changes.written.is_some();
         if let Some(written) = changes.written
             && let Some((id, _)) = self.pending.iter().find(|(_, pending)| pending.is_writing())
         {
             self.update(cx, *id, |pending, _, _| pending.on_written(now, written));
         }
-        if changes.has_progressed || changes.written.is_some() || self.wake_at.is_some_and(|at| at <= now) {
+        if has_changed || self.wake_at.is_some_and(|at| at <= now) {
             self.update_all(cx, Pending::advance);
         }
         if let Input::Http(id, part) = input {

@@ -5,12 +5,12 @@ use std::mem;
 use bytes::Bytes;
 use klamm_service::http::header::WARNING;
 use klamm_service::http::{HeaderValue, StatusCode};
+use klamm_service::state_topic::Ticket;
 use klamm_service::{Body, CloseReason, Cx, ExchangeId, ResponseHead, Str, Timestamp};
 
 use super::election::Leader;
 use super::forwarding;
 use super::instance::Instance;
-use super::log::Ticket;
 use super::writer::Written;
 use crate::api::{Access, Endpoint, Request, Response};
 use crate::error::{ApiError, Code};
@@ -66,7 +66,7 @@ impl Pending {
         } else {
             RegistryFlaw::ReadWithoutCatchUp
         };
-        let ticket = if flaw.is_on(instance.config.flaw) { Ticket::End(0) } else { ticket };
+        let ticket = if flaw.is_on(instance.config.flaw) { Ticket::default() } else { ticket };
         let stage = Stage::CatchingUp(ticket, (!endpoint.access.is_write()).then_some(stale_at));
         let deadline = now.after_ms(instance.config.request_timeout_ms.into());
         Self { endpoint, request, stage, deadline, failure: None }
@@ -108,17 +108,17 @@ impl Pending {
     pub(super) fn advance(&mut self, cx: &mut Cx<'_, ()>, instance: &mut Instance) -> Option<Response> {
         let now = cx.now.monotonic;
         match &self.stage {
-            Stage::Answered(ticket, response) if instance.log.has_reached(*ticket) => Some(response.clone()),
+            Stage::Answered(ticket, response) if instance.log.has_reached(ticket) => Some(response.clone()),
             _ if self.deadline <= now => Some(self.timed_out(instance).into()),
-            Stage::CatchingUp(ticket, _) if instance.log.has_reached(*ticket) => self.decide(cx, instance),
+            Stage::CatchingUp(ticket, _) if instance.log.has_reached(ticket) => self.decide(cx, instance),
             Stage::CatchingUp(ticket, Some(at)) if *at <= now && instance.log.is_loaded() => {
-                self.stage = Stage::CatchingUp(*ticket, None);
+                self.stage = Stage::CatchingUp(ticket.clone(), None);
                 // That something does not exist is only said on a complete state.
                 let (response, _) = instance.execute(self.endpoint, &self.request, false);
                 let warning = HeaderValue::from_static("110 - \"Response is Stale\"");
                 response.head.status.is_success().then(|| response.header(WARNING, warning))
             }
-            Stage::Queued(_) if instance.writer.is_idle() => self.decide(cx, instance),
+            Stage::Queued(_) if instance.log.is_writable() => self.decide(cx, instance),
             Stage::Queued(at) if *at <= now => self.forward(cx, instance),
             Stage::Forwarded(_, url)
                 if self.is_repeatable() && is_replaced(url, &instance.election.leader) =>
@@ -166,7 +166,7 @@ impl Pending {
         if !head.status.is_success() {
             return Some(response);
         }
-        let ticket = forwarding::offset(head).map_or_else(|| instance.log.catch_up(cx), Ticket::Record);
+        let ticket = forwarding::offset(head).map_or_else(|| instance.log.catch_up(cx), Ticket::record);
         self.stage = Stage::Answered(ticket, response);
         // The record may have arrived before the response.
         self.advance(cx, instance)
@@ -199,7 +199,7 @@ impl Pending {
                 Code::Timeout.because("Timed out waiting for earlier writes. Nothing has changed.")
             }
             (Stage::Queued(_), None) => {
-                with_cause(Code::NoLeader.because("No leader is known."), &instance.election.problem)
+                with_cause(Code::NoLeader.because("No leader is known."), &instance.election.problem())
             }
             _ => Code::Timeout.because(format!("Timed out waiting for the write. {UNKNOWN_OUTCOME}")),
         }
@@ -218,20 +218,22 @@ impl Pending {
         let (response, records) =
             instance.execute(self.endpoint, &self.request, matches!(self.stage, Stage::Queued(_)));
         let is_refused = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&response.head.status);
-        let needs_writer = self.endpoint.access.is_write() && is_refused && !instance.writer.is_idle();
+        let needs_writer = self.endpoint.access.is_write() && is_refused && !instance.log.is_writable();
         if records.is_empty() && !needs_writer {
             return Some(response);
         }
-        if !instance.writer.is_idle() {
+        if !instance.log.is_writable() {
             self.stage = Stage::Queued(cx.now.monotonic);
             return self.forward(cx, instance);
         }
         let records = instance.log.encode(&records);
-        let sizes = records.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len));
+        let sizes = records
+            .iter()
+            .map(|record| record.key.iter().chain(&record.value).map(Bytes::len).sum::<usize>());
         if sizes.max().unwrap_or(0) + BATCH_OVERHEAD_BYTES > instance.topic.message_bytes_max {
             return Some(too_large().into());
         }
-        instance.writer.write(records);
+        instance.log.write(records);
         if RegistryFlaw::AcknowledgedBeforeCommit.is_on(instance.config.flaw) {
             return Some(response);
         }
