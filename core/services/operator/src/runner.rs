@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use klamm_client::admin;
-use klamm_service::{CallId, Collector, Cx, Event, ExchangeId, Input, Rng, Secret, Timestamp, earliest};
+use klamm_service::{
+    Backoff, CallId, Collector, Cx, Event, ExchangeId, Input, Rng, Secret, Timestamp, earliest,
+};
 
 use crate::call::Call;
 use crate::config::{Config, Flaw};
@@ -18,8 +20,8 @@ use crate::queue::Queue;
 use crate::reconcile::{Next, advance};
 use crate::view::View;
 
-/// The wait after a failure doubles this often.
-const DOUBLINGS_MAX: u32 = 4;
+/// The wait after failures grows to this multiple of the poll interval.
+const BACKOFF_POLLS_MAX: u32 = 16;
 
 /// What a pass waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -201,7 +203,8 @@ impl Runner {
             Outcome::Conflict => Some((timing.poll_ms / 4).into()),
             Outcome::Failed(..) => {
                 self.failures.insert(key.clone(), failures.saturating_add(1));
-                Some(u64::from(timing.poll_ms) << failures.min(DOUBLINGS_MAX))
+                let backoff = Backoff::new(timing.poll_ms, timing.poll_ms.saturating_mul(BACKOFF_POLLS_MAX));
+                Some(backoff.delay_ms(failures.saturating_add(1), cx.rng).cast_unsigned())
             }
         };
         let planned = wait_ms.map(|wait_ms| cx.now.monotonic.after_ms(wait_ms.cast_signed()));

@@ -14,6 +14,7 @@ use klamm_wire::Secret;
 use serde_json::Value;
 
 use super::{Body, Client, body, explain, url};
+use crate::connector::entropy;
 use crate::untrusted::escaped;
 
 /// The largest response body that [`Client::fetch`] reads.
@@ -94,13 +95,16 @@ impl Client {
     pub async fn fetch(&self, fetch: &Fetch<'_>) -> io::Result<Vec<u8>> {
         let (uri, runtime) = (url::parse(fetch.url)?, &self.connector.0);
         let end = runtime.now().after_ms(fetch.backoff.total_ms);
-        let (mut attempts, mut backoff_ms) = (0, fetch.backoff.initial_ms);
+        let first_ms = u32::try_from(fetch.backoff.initial_ms.max(0)).unwrap_or(u32::MAX);
+        let (mut attempts, mut rng) = (0, entropy());
+
         loop {
             attempts += 1;
             let Failed { error, wait_ms } = match self.follow(fetch, uri.clone()).await {
                 Ok(document) => return Ok(document),
                 Err(failed) => failed,
             };
+            let backoff_ms = klamm_common::Backoff::new(first_ms, u32::MAX).delay_ms(attempts, &mut rng);
             let next = runtime.now().after_ms(backoff_ms.max(wait_ms));
             let is_permanent = matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::InvalidInput);
             if is_permanent || backoff_ms == 0 || next > end || attempts >= fetch.attempts_max {
@@ -110,7 +114,6 @@ impl Client {
                 });
             }
             runtime.sleep_until(next).await;
-            backoff_ms = backoff_ms.saturating_mul(2);
         }
     }
 

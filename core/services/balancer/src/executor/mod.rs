@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_client::admin::AdminCall;
 use klamm_common::types::{BrokerId, Offset, TopicPartition};
-use klamm_service::{ClientSpec, Cx, Event, Timestamp, earliest};
+use klamm_service::{Backoff, ClientSpec, Cx, Event, Timestamp, earliest};
 use klamm_wire::Str;
 
 use crate::calls::{Calls, Reply};
@@ -50,7 +50,10 @@ pub(crate) struct Executor {
     /// When each record without a receipt was sent.
     unconfirmed: BTreeMap<u64, Timestamp>,
     phase: Phase,
-    wait_ms: u32,
+    /// The wait between rounds without a change.
+    backoff: Backoff,
+    /// Whether the last round has changed something, so that the next one follows at once.
+    has_changed: bool,
     moves: Moves,
     settings: Settings,
     online: BTreeSet<BrokerId>,
@@ -82,7 +85,8 @@ impl Executor {
             renew_at: claimed_at.after_ms((config.lease_ms / 5).into()),
             unconfirmed: BTreeMap::new(),
             phase: Phase::Waiting(claimed_at),
-            wait_ms: WAIT_MIN_MS,
+            backoff: Backoff::new(WAIT_MIN_MS, config.progress_interval_ms),
+            has_changed: false,
             moves: Moves::default(),
             settings: Settings::default(),
             online: BTreeSet::new(),
@@ -163,7 +167,7 @@ impl Executor {
                     Ok(view) => return self.decide(cx, config, (plan, &running), &view, is_ending),
                     Err(error) => {
                         self.reported.obstacle = Some(format!("cannot describe the cluster: {error}").into());
-                        self.wait(now, config);
+                        self.wait(cx);
                     }
                 }
             }
@@ -172,7 +176,7 @@ impl Executor {
                 Some(receipt) if *receipt == Receipt::Accepted || Flaw::FencingIgnored.is_on(config.flaw) => {
                     self.configure(cx, plan, actions);
                 }
-                Some(_) => self.wait(now, config),
+                Some(_) => self.wait(cx),
             },
             (Phase::Configuring(actions), Some(replies)) => {
                 let mut calls = self.on_configured(cx, plan, actions, &replies);
@@ -181,21 +185,21 @@ impl Executor {
             }
             (Phase::Moving, Some(replies)) => {
                 self.moves.on_replies(plan, replies);
-                self.wait(now, config);
+                self.wait(cx);
             }
             (phase, _) => self.phase = phase,
         }
         None
     }
 
-    fn wait(&mut self, now: Timestamp, config: &Config) {
-        self.phase = Phase::Waiting(now.after_ms(self.wait_ms.into()));
-        self.wait_ms = self.wait_ms.saturating_mul(2).max(WAIT_MIN_MS).min(config.progress_interval_ms);
+    fn wait(&mut self, cx: &mut Cx<'_, ()>) {
+        let wait_ms = if std::mem::take(&mut self.has_changed) { 0 } else { self.backoff.fail_ms(cx.rng) };
+        self.phase = Phase::Waiting(cx.now.monotonic.after_ms(wait_ms));
     }
 
     fn observe(&mut self, cx: &mut Cx<'_, ()>, plan: &Execution) {
         if std::mem::replace(&mut self.has_seen_stop, plan.is_stopped) != plan.is_stopped {
-            self.wait_ms = WAIT_MIN_MS;
+            self.backoff.reset();
         }
         let mut running = running(plan);
         let is_ending = running.is_empty() && (plan.is_stopped || !plan.states.contains(&MoveState::Pending));
@@ -246,7 +250,8 @@ impl Executor {
         let is_news = (update.copied_bytes, &update.obstacle) != (plan.copied_bytes, &plan.obstacle);
         (self.reported.copied_bytes, self.reported.obstacle) = (update.copied_bytes, update.obstacle.clone());
         if update.has_changes() {
-            self.wait_ms = 0;
+            self.has_changed = true;
+            self.backoff.reset();
         } else if !is_news {
             self.configure(cx, plan, actions);
             return None;

@@ -1,9 +1,8 @@
 //! A session that reconnects with backoff.
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Cx, Error, Input, Reply};
 use klamm_connect_database::{Rows, Session, SqlCall, SqlError, Statement, Target, outcome};
-use klamm_service::{CallError, CallId, Event, Timestamp};
+use klamm_service::{Backoff, CallError, CallId, Event, Timestamp};
 
 const FIRST_DELAY_MS: u32 = 100;
 
@@ -102,7 +101,7 @@ impl Link {
         }
         let event = Event::warn("database call failed, retrying").with("server", self.target.to_string());
         cx.observe(event.with("retries", retries).with("error", error.to_string()));
-        self.state = State::BackingOff(self.backoff.fail(cx));
+        self.state = State::BackingOff(self.backoff.fail(cx.now.monotonic, cx.rng));
         Ok(())
     }
 

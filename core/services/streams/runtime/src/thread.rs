@@ -7,7 +7,7 @@ use std::sync::Arc;
 use klamm_client::group::streams::{Endpoint, EndpointPartitions};
 use klamm_client::partitioner::partition_for_key;
 use klamm_common::types::TopicPartition;
-use klamm_service::{Cx, Event, Input, Metrics, Str, Timestamp, earliest};
+use klamm_service::{Backoff, Cx, Event, Input, Metrics, Str, Timestamp, earliest};
 use klamm_streams_core::{Plan, Task, Topology};
 
 use crate::config::ThreadConfig;
@@ -21,8 +21,7 @@ use crate::shared::Shared;
 use crate::status::{Role, State};
 use crate::topics::Topics;
 
-const BACKOFF_MS: i64 = 50;
-const BACKOFF_MAX_MS: i64 = 3_200;
+const BACKOFF: Backoff = Backoff::new(50, 3_200);
 /// A store that is corrupt again this often, each time within an hour, cannot be rebuilt.
 const RESETS_MAX: u32 = 3;
 const RESET_WINDOW_MS: i64 = 3_600_000;
@@ -346,9 +345,8 @@ impl StreamThread {
                 self.close_session(cx);
                 self.shared.counters.rejoins += 1;
                 self.shared.topics.refresh();
-                let wait_ms = (BACKOFF_MS << self.setbacks.rejoins.min(16)).min(BACKOFF_MAX_MS);
-                self.join_at = cx.now.monotonic.after_ms(wait_ms);
                 self.setbacks.rejoins += 1;
+                self.join_at = cx.now.monotonic.after_ms(BACKOFF.delay_ms(self.setbacks.rejoins, cx.rng));
             }
             Interrupt::Corrupt(reason) if is_running && self.setbacks.resets < RESETS_MAX => {
                 cx.observe(Event::warn("rebuilding the local store").with("reason", reason));

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Config, ConfigDef, ConfigError, Error, Position, Settings};
 use klamm_connect_transforms::NameAdjustment;
+use klamm_service::Backoff;
 use klamm_wire::Str;
 
 use super::filter::{Filter, Patterns};

@@ -3,10 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Call, Cx, Error, Input, Machine, SourceOffsets, SourceRecord, SourceTask};
 use klamm_connect_database::{Rows, Session, SqlCall, Statement, outcome};
-use klamm_service::{CallId, Event, Timestamp, earliest};
+use klamm_service::{Backoff, CallId, Event, Timestamp, earliest};
 
 use super::calls::{Binlog, BinlogCall, BinlogEvent, BinlogEvents};
 use super::config::Setup;
@@ -192,7 +191,7 @@ impl<T: HistoryTopic> BinlogTask<T> {
         let event = Event::warn("cannot read from MySQL; reconnecting")
             .with("prefix", self.setup.options.prefix.clone());
         cx.observe(event.with("reason", error.message));
-        let until = self.backoff.fail(cx);
+        let until = self.backoff.fail(cx.now.monotonic, cx.rng);
         self.disconnect(cx, Phase::Waiting(until));
         Ok(())
     }

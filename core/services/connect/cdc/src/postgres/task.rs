@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{
     Cx, Error, Input, Machine, Position, SourceRecord, SourceTask, TaskContext, Written,
 };
-use klamm_service::{Event, Metrics, Timestamp, earliest};
+use klamm_service::{Backoff, Event, Metrics, Timestamp, earliest};
 
 use super::config::Settings;
 use super::context::{CallResult, Calls, Context, Database, Lane};
@@ -130,7 +129,7 @@ impl CaptureTask {
             )));
         }
         self.context.observe(cx, Event::warn("reconnecting to PostgreSQL").with("reason", error.message));
-        self.phase = Phase::Waiting(self.backoff.fail(cx));
+        self.phase = Phase::Waiting(self.backoff.fail(cx.now.monotonic, cx.rng));
         Ok(())
     }
 

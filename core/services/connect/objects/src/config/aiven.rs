@@ -1,9 +1,9 @@
 //! The keys of Aiven's `AivenKafkaConnectS3SinkConnector`.
 
 use jiff::tz::TimeZone;
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Importance, Settings};
 use klamm_connect_transforms::PlainJson;
+use klamm_service::Backoff;
 
 use super::store::{self, ACCESS_KEY, S3Extras, SECRET_KEY, StoreKeys};
 use super::{

@@ -9,11 +9,11 @@ mod tests;
 use std::fmt::Display;
 
 use jiff::tz::TimeZone;
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{
     Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Settings, Validator,
 };
 use klamm_schema::ModelOptions;
+use klamm_service::Backoff;
 use klamm_wire::compression::Codec;
 
 use crate::format::{Output, avro};

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Call, Cx, Error, Reply, TaskId};
-use klamm_service::{CallError, CallId, Event, Str, Timestamp};
+use klamm_service::{Backoff, CallError, CallId, Event, Str, Timestamp};
 
 use crate::calls::{self, Encoding, ObjectCall, ObjectReply, Request, Store, Version};
 use crate::flaw::Flaw;
@@ -161,7 +160,7 @@ impl Requests {
         };
         self.failure_count += 1;
         if self.retry_at.is_none() {
-            self.retry_at = Some(self.backoff.fail(cx));
+            self.retry_at = Some(self.backoff.fail(cx.now.monotonic, cx.rng));
             let event = Event::warn("a request to the object store failed, and will be retried");
             let event = event.with("connector", self.task.connector.clone()).with("task", self.task.task);
             cx.observe(event.with("reason", calls::reason(&error)));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use klamm_common::types::TopicPartition;
-use klamm_service::{Cx, Event, Str, Timestamp};
+use klamm_service::{Backoff, Cx, Event, Str, Timestamp};
 use klamm_sql::{PersistentQuery, ProcessingLog};
 use klamm_streams_runtime::{Guarantee, State, StreamThread};
 
@@ -184,8 +184,8 @@ impl Runner {
         if self.started_at.after_ms(RECOVERY_MS) <= now {
             self.failures = 0;
         }
-        let wait_ms =
-            (i64::from(config.retry_initial_ms) << self.failures.min(24)).min(config.retry_max_ms.into());
+        let backoff = Backoff::new(config.retry_initial_ms, config.retry_max_ms);
+        let wait_ms = backoff.delay_ms(self.failures + 1, cx.rng).min(config.retry_max_ms.into());
         (self.start_at, self.failures, self.has_failed) =
             (now.after_ms(wait_ms.max(1)), self.failures + 1, true);
         if self.errors.len() == ERRORS_MAX {
