@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use klamm_client::admin::{AdminCall, AdminError, AdminReply};
+use klamm_client::admin::AdminError;
 use klamm_common::types::Offset;
-use klamm_service::{ClientSpec, Cx, Event, Input, Timestamp, earliest};
-use klamm_wire::{ErrorCode, Str};
+use klamm_service::state_topic::{ClusterAccess, SetupError, TopicSetup, TopicSpec};
+use klamm_service::{Cx, Event, Input, Timestamp, earliest};
+use klamm_wire::Str;
 
-use crate::calls::{Calls, Reply};
 use crate::config::Config;
 use crate::flaw::Flaw;
 use crate::journal::{Header, Journal, Limits, Receipt, Record, Target, Throttle, Ticket};
@@ -87,7 +87,8 @@ enum Phase {
     /// Until the plan that the order replaces has ended.
     Stopping,
     Surveying(Box<Survey>),
-    Creating(Box<Calls>),
+    Creating(Box<TopicSetup>),
+    Created(Result<(), SetupError>),
     Writing(u64),
 }
 
@@ -127,22 +128,23 @@ impl Job {
         }
     }
 
-    fn calls(&mut self) -> Option<&mut Calls> {
-        match &mut self.phase {
-            Phase::Surveying(survey) => Some(&mut survey.calls),
-            Phase::Creating(calls) => Some(calls),
-            _ => None,
-        }
-    }
-
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
-        self.calls().into_iter().for_each(|calls| calls.drive(cx, input));
+        match &mut self.phase {
+            Phase::Surveying(survey) => survey.calls.drive(cx, input),
+            Phase::Creating(setup) => {
+                if let Some(result) = setup.drive(cx, input) {
+                    self.enter(cx, Phase::Created(result.map(drop)));
+                }
+            }
+            _ => {}
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         match &self.phase {
             Phase::Surveying(survey) => survey.calls.next_deadline(),
-            Phase::Creating(calls) => calls.next_deadline(),
+            Phase::Creating(setup) => setup.next_deadline(),
+            Phase::Created(_) => Some(Timestamp::default()),
             Phase::Waiting(at) => earliest([Some(*at), Some(self.deadline)]),
             _ => Some(self.deadline),
         }
@@ -162,7 +164,7 @@ impl Job {
     fn enter(&mut self, cx: &mut Cx<'_, ()>, phase: Phase) {
         match std::mem::replace(&mut self.phase, phase) {
             Phase::Surveying(survey) => survey.calls.close(cx),
-            Phase::Creating(calls) => calls.close(cx),
+            Phase::Creating(setup) => setup.close(cx),
             _ => {}
         }
     }
@@ -185,9 +187,9 @@ impl Job {
                 self.report.model = model;
                 return self.on_surveyed(cx, shared);
             }
-            Phase::Creating(calls) => {
-                let Some(replies) = calls.finished() else { return Ok(None) };
-                replies.into_iter().try_for_each(|reply| check_created(reply, topic))?;
+            Phase::Creating(_) => {}
+            Phase::Created(result) => {
+                result.clone().map_err(|error| creation_error(error, topic))?;
                 (self.has_created, self.deadline) = (true, now.after_ms(shared.config.timeout_ms.into()));
                 self.enter(cx, Phase::Waiting(now));
             }
@@ -295,12 +297,10 @@ impl Job {
                 }
                 if !shared.journal.is_loaded() {
                     // The plan is made again afterwards, so that it counts the replicas of this topic.
-                    let mut calls = Calls::open(cx, ClientSpec::default(), shared.config.timeout_ms);
-                    calls.start(
-                        cx,
-                        vec![AdminCall::CreateTopics(vec![journal_topic(model, &request, topic)], false)],
-                    );
-                    self.enter(cx, Phase::Creating(Box::new(calls)));
+                    let (access, spec) =
+                        (ClusterAccess::own(cx), TopicSpec::new(journal_topic(model, &request, topic)));
+                    let setup = TopicSetup::new(cx, &access, shared.config.timeout_ms, vec![spec]);
+                    self.enter(cx, Phase::Creating(Box::new(setup)));
                     return Ok(None);
                 }
                 (Order::clone(order), cordons)
@@ -360,15 +360,9 @@ fn survey_error(error: SurveyError) -> JobError {
     }
 }
 
-fn check_created(reply: Reply, topic: &Str) -> Result<(), JobError> {
-    let what = format!("cannot create the topic {topic}");
-    let AdminReply::TopicsCreated(mut results) = reply.map_err(|error| admin_error(&what, error))? else {
-        return Ok(());
-    };
-    match results.remove(topic) {
-        Some(Err(error)) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-            Err(JobError::Kafka(format!("{what}: {error}")))
-        }
-        _ => Ok(()),
+fn creation_error(error: SetupError, topic: &Str) -> JobError {
+    match error {
+        SetupError::Cluster(error) => admin_error(&format!("cannot create the topic {topic}"), error),
+        error => JobError::Kafka(error.to_string()),
     }
 }

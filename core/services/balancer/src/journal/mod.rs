@@ -6,11 +6,11 @@ mod record;
 mod state;
 
 use klamm_client::admin::{AdminCall, AdminReply};
-use klamm_client::consumer::{ConsumerError, ConsumerRecord, Isolation, RequestId};
+use klamm_client::consumer::{ConsumerRecord, Isolation};
 use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
-use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_service::state_topic::{self, ClusterAccess, ReadError, StateEvent, StateTopic};
 use klamm_service::{Client, ClientSpec, Cx, Event, Input, Timestamp, earliest};
 use klamm_wire::{ErrorCode, Str};
 use serde::Deserialize;
@@ -50,7 +50,9 @@ pub(crate) struct Journal {
     probe: Calls,
     probe_at: Option<Timestamp>,
     probed: Ticket,
-    reader: Option<Client<TopicReader>>,
+    reader: Option<StateTopic>,
+    /// The requests that wait for the reader.
+    catch_ups: Vec<(state_topic::Ticket, Ticket)>,
     producer: Option<Client<Producer>>,
     sequence: u64,
     requested: Ticket,
@@ -75,6 +77,7 @@ impl Journal {
             probe_at: Some(cx.now.monotonic),
             probed: Ticket::default(),
             reader: None,
+            catch_ups: Vec::new(),
             producer: None,
             sequence: 0,
             requested: Ticket::default(),
@@ -86,15 +89,14 @@ impl Journal {
 
     /// Whether the topic exists and has been read.
     pub(crate) fn is_loaded(&self) -> bool {
-        self.newer_version.is_none()
-            && self.reader.as_ref().is_some_and(|reader| reader.machine().is_loaded())
+        self.newer_version.is_none() && self.reader.as_ref().is_some_and(StateTopic::is_loaded)
     }
 
     /// Starts to read up to the current end of the topic, or to confirm that there is no topic.
     pub(crate) fn sync(&mut self, cx: &mut Cx<'_, ()>) -> Ticket {
         self.requested.0 += 1;
         match &mut self.reader {
-            Some(reader) => reader.command(cx, ReaderCommand::CatchUp(RequestId(self.requested.0))),
+            Some(reader) => self.catch_ups.push((reader.catch_up(cx), self.requested)),
             None => self.probe_at = Some(cx.now.monotonic),
         }
         self.requested
@@ -167,8 +169,13 @@ impl Journal {
         if let Some(reply) = self.probe.finished().and_then(|mut replies| replies.pop()) {
             self.on_probed(cx, reply);
         }
-        while let Some(outcome) = self.reader.as_mut().and_then(Client::outcome) {
-            self.on_read(cx, outcome);
+        while let Some(event) = self.reader.as_mut().and_then(|reader| reader.event(cx)) {
+            self.on_read(cx, event);
+        }
+        if let Some(reader) = &self.reader {
+            for (_, ticket) in self.catch_ups.extract_if(.., |(end, _)| reader.has_reached(end)) {
+                (self.synced, self.problem) = (self.synced.max(ticket), None);
+            }
         }
         while let Some(outcome) = self.producer.as_mut().and_then(Client::outcome) {
             if let ProducerOutcome::Failed { record, reason, .. } = outcome {
@@ -186,7 +193,7 @@ impl Journal {
         earliest([
             self.probe.next_deadline(),
             self.probe_at.filter(|_| !self.probe.is_running()),
-            self.reader.as_ref().and_then(Client::next_deadline),
+            self.reader.as_ref().and_then(StateTopic::next_deadline),
             self.producer.as_ref().and_then(Client::next_deadline),
         ])
     }
@@ -210,6 +217,7 @@ impl Journal {
             _ => {
                 self.forget(cx);
                 self.reader.take().into_iter().for_each(|reader| reader.close(cx));
+                self.catch_ups.clear();
                 (self.synced, self.problem) = (self.synced.max(self.probed), None);
             }
         }
@@ -220,13 +228,12 @@ impl Journal {
     fn open(&mut self, cx: &mut Cx<'_, ()>) {
         self.probe_at = None;
         let reader = self.reader.get_or_insert_with(|| {
-            Client::new(cx, |cluster, rng| {
-                let mut config = ReaderConfig::new(cluster, self.topic.clone());
+            let access = ClusterAccess::own(cx);
+            StateTopic::open_with(cx, &access, self.topic.clone(), |config| {
                 config.isolation = Isolation::ReadUncommitted;
-                TopicReader::new(config, rng)
             })
         });
-        reader.command(cx, ReaderCommand::CatchUp(RequestId(self.requested.0)));
+        self.catch_ups.push((reader.catch_up(cx), self.requested));
     }
 
     fn forget(&mut self, cx: &mut Cx<'_, ()>) {
@@ -234,18 +241,15 @@ impl Journal {
         self.producer.take().into_iter().for_each(|producer| producer.close(cx));
     }
 
-    fn on_read(&mut self, cx: &mut Cx<'_, ()>, outcome: ReaderOutcome) {
-        match outcome {
-            ReaderOutcome::Records(records) => {
+    fn on_read(&mut self, cx: &mut Cx<'_, ()>, event: StateEvent) {
+        match event {
+            StateEvent::Records(records) => {
                 records.into_iter().for_each(|record| self.on_record(cx, &record))
             }
-            ReaderOutcome::CaughtUp(id) => {
-                (self.synced, self.problem) = (self.synced.max(Ticket(id.0)), None)
-            }
-            ReaderOutcome::Reset => self.forget(cx),
-            ReaderOutcome::Unavailable(_) => self.probe_at = Some(cx.now.monotonic),
-            ReaderOutcome::Error(ConsumerError::Partition(_, code)) if !code.is_retriable() => {
-                self.fail(self.requested, format!("cannot read {}: {code}", self.topic));
+            StateEvent::Replaced => self.forget(cx),
+            StateEvent::Unreadable(ReadError::Topic(_)) => self.probe_at = Some(cx.now.monotonic),
+            StateEvent::Unreadable(error) if error.code().is_some_and(|code| !code.is_retriable()) => {
+                self.fail(self.requested, format!("cannot read {}: {error}", self.topic));
             }
             _ => {}
         }

@@ -8,11 +8,11 @@ use klamm_client::admin::{
     NewTopic,
 };
 use klamm_connect_api::{Cx, Input};
+use klamm_service::state_topic::{ClusterAccess, TopicSetup, TopicSpec};
 use klamm_service::{Client, DefinedCluster, Event, Timestamp, earliest};
-use klamm_wire::{ErrorCode, Str};
+use klamm_wire::Str;
 
 use crate::flow::{Flow, Side};
-use crate::schedule::Schedule;
 
 pub(crate) type Reply = Result<AdminReply, AdminError>;
 
@@ -101,69 +101,35 @@ pub(crate) fn described(topics: ByName<DescribedTopic>) -> impl Iterator<Item = 
 /// Creates a topic unless it exists, however long that takes.
 #[derive(Clone, Debug)]
 pub(crate) struct InternalTopic {
-    topic: NewTopic,
-    /// The tag of a description is the reason why the creation has failed.
-    admins: Admins<Option<String>>,
-    schedule: Schedule,
-    exists: bool,
+    name: Str,
+    /// `None` once the topic exists.
+    setup: Option<TopicSetup>,
+    last_problem: String,
 }
 
 impl InternalTopic {
-    pub(crate) fn new(cx: &Cx<'_>, flow: &Flow, cluster: &DefinedCluster, topic: NewTopic) -> Self {
-        let admins = Admins::new(flow, cluster, cluster);
-        Self { topic, admins, schedule: Schedule::immediate(cx.now, None), exists: false }
+    pub(crate) fn new(cx: &mut Cx<'_>, flow: &Flow, cluster: &DefinedCluster, topic: NewTopic) -> Self {
+        let (name, access) = (topic.name.clone(), ClusterAccess::defined(cluster));
+        let setup = TopicSetup::new(cx, &access, flow.admin_timeout_ms(), vec![TopicSpec::new(topic)]);
+        Self { name, setup: Some(setup), last_problem: String::new() }
     }
 
     pub(crate) fn exists(&self) -> bool {
-        self.exists
+        self.setup.is_none()
     }
 
     pub(crate) fn handle(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
-        self.admins.drive(cx, input);
-        if self.schedule.starts(cx.now) {
-            self.admins.call(
-                cx,
-                Side::Target,
-                None,
-                AdminCall::CreateTopics(vec![self.topic.clone()], false),
-            );
-        }
-        while let Some((failure, reply)) = self.admins.reply() {
-            match failure {
-                None => self.on_created(cx, &reply),
-                Some(failure) => self.on_described(cx, &failure, reply),
+        match self.setup.as_mut().and_then(|setup| setup.drive(cx, input)) {
+            Some(Ok(_)) => self.setup.take().into_iter().for_each(|setup| setup.close(cx)),
+            Some(Err(error)) if error.to_string() != self.last_problem => {
+                self.last_problem = error.to_string();
+                warn(cx, "cannot create an internal topic", &self.name, error);
             }
-        }
-        if self.exists {
-            self.admins.disconnect(cx);
+            _ => {}
         }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        earliest([self.admins.next_deadline(), self.schedule.due_at])
-    }
-
-    fn on_created(&mut self, cx: &mut Cx<'_>, reply: &Reply) {
-        let failure = match reply {
-            Ok(AdminReply::TopicsCreated(topics)) => {
-                let mut errors = topics.values().filter_map(|created| created.as_ref().err());
-                errors.find(|error| error.code != ErrorCode::TOPIC_ALREADY_EXISTS).map(ToString::to_string)
-            }
-            other => Some(reason(other)),
-        };
-        self.exists = failure.is_none();
-        if !self.exists {
-            // An administrator may have created it for a user who is not allowed to.
-            let call = AdminCall::DescribeTopics(Some(vec![self.topic.name.clone()]));
-            self.admins.call(cx, Side::Target, failure, call);
-        }
-    }
-
-    fn on_described(&mut self, cx: &mut Cx<'_>, failure: &str, reply: Reply) {
-        self.exists = matches!(reply, Ok(AdminReply::Topics(topics)) if topics.values().any(Result::is_ok));
-        if !self.exists {
-            warn(cx, "cannot create an internal topic", &self.topic.name, failure);
-            self.schedule.failed(cx.now);
-        }
+        self.setup.as_ref()?.next_deadline()
     }
 }

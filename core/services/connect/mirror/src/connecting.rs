@@ -64,7 +64,7 @@ impl Pending {
                 cx.observe(
                     Event::warn("cannot authenticate; retrying").with("cluster", side).with("reason", reason),
                 );
-                self.schedule.failed(cx.now);
+                self.schedule.failed(cx);
             }
             Some(Err(error)) => {
                 return Err(Error::config(format!(

@@ -2,6 +2,7 @@
 
 use klamm_connect_api::Cx;
 use klamm_connect_tasks::{Run, Unit};
+use klamm_service::state_topic::ClusterAccess;
 use klamm_service::{ClientSpec, Event, Halt};
 use klamm_wire::Str;
 
@@ -36,18 +37,20 @@ impl Coordinator {
             return self.declare();
         };
         let cluster = ClientSpec::cluster(self.config.cluster.clone());
+        let access =
+            ClusterAccess::named(cx, self.config.cluster.clone()).expect("the setup has used this cluster");
         let leader_id =
             distributed.has_transactional_leader.then(|| format!("connect-cluster-{}", distributed.group_id));
         // No connector has the empty name, so this tombstone has no effect, also on Kafka's workers.
         let barrier = Some(ConfigRecord::Target(Str::default(), None).encode());
         self.config_topic.open(
             cx,
-            &cluster,
+            &access,
             &distributed.config_topic.name,
             leader_id.map(Into::into),
             barrier,
         );
-        self.status_topic.open(cx, &cluster, &distributed.status_topic.name, None, None);
+        self.status_topic.open(cx, &access, &distributed.status_topic.name, None, None);
         self.group = Group::join(cx, &cluster, distributed, self.config.flaw);
     }
 

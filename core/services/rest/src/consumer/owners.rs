@@ -6,18 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use klamm_client::admin::{
-    Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId, NewTopic,
-};
-use klamm_client::consumer::{ConsumerError, ConsumerRecord, Isolation, RequestId};
+use klamm_client::ClusterConfig;
+use klamm_client::admin::NewTopic;
+use klamm_client::consumer::{ConsumerRecord, Isolation};
 use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
-use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
-use klamm_client::{ClusterConfig, ErrorClass};
 use klamm_service::http::Uri;
+use klamm_service::state_topic::{
+    ClusterAccess, SetupError, StateEvent, StateTopic, Ticket, TopicSetup, TopicSpec,
+};
 use klamm_service::{Client, ClientId, Cx, Event, ExchangeId, Input, Timestamp, earliest};
-use klamm_wire::{ErrorCode, Str};
+use klamm_wire::Str;
 use serde::{Deserialize, Serialize};
 
 use super::instance::{NAME_BYTES_MAX, State};
@@ -27,8 +27,7 @@ use crate::error::{Code, Error};
 use crate::proxy::{Part, Proxy};
 use crate::request::Work;
 
-const CREATION_RETRY_MS: i64 = 2_000;
-const REPLICAS_MAX: usize = 3;
+const REPLICAS_MAX: i16 = 3;
 const RENEWALS_MISSED_MAX: i64 = 3;
 /// The id of a record whose failure no request waits for. A new claim has the id of its instance.
 const UNTRACKED: RecordId = RecordId(0);
@@ -61,9 +60,10 @@ enum Notice {
 pub(super) struct Owners {
     config: Arc<Config>,
     topic: Str,
-    admin: Client<Admin>,
+    setup: TopicSetup,
     producer: Client<Producer>,
-    reader: Client<TopicReader>,
+    reader: StateTopic,
+    catch_ups: Vec<(Ticket, ExchangeId)>,
     /// For the groups of this task, earliest first.
     claims: BTreeMap<Name, Vec<Claim>>,
     own: BTreeMap<Str, (Name, ClientId)>,
@@ -71,14 +71,16 @@ pub(super) struct Owners {
     pub(super) waiting: BTreeSet<ExchangeId>,
     /// Why the topic cannot be loaded.
     problem: Option<Error>,
-    create_at: Option<Timestamp>,
-    last_call: CallId,
+    /// Whether that is the creation of the topic, and not the reader.
+    is_setup_problem: bool,
+    has_new_problem: bool,
     renew_at: Timestamp,
 }
 
 impl Owners {
     fn open(cx: &mut Cx<'_, ()>, config: &Arc<Config>, topic: Str) -> Self {
-        let admin = Client::new(cx, |cluster, rng| Admin::new(cluster, config.api_timeout_ms, rng));
+        let access = ClusterAccess::own(cx);
+        let setup = TopicSetup::new(cx, &access, config.api_timeout_ms, vec![topic_spec(&topic)]);
         let producer = Client::new(cx, |cluster, rng| {
             let delivery_timeout_ms = cluster.request_timeout_ms.saturating_mul(4);
             let cluster = ClusterConfig { allow_auto_create_topics: false, ..cluster };
@@ -94,29 +96,32 @@ impl Owners {
                 rng,
             )
         });
-        let reader = Client::new(cx, |cluster, rng| {
-            let mut settings = ReaderConfig::new(cluster, topic.clone());
+        let reader = StateTopic::open_with(cx, &access, topic.clone(), |settings| {
             settings.isolation = Isolation::ReadUncommitted;
-            TopicReader::new(settings, rng)
         });
         Self {
             config: Arc::clone(config),
             topic,
-            admin,
+            setup,
             producer,
             reader,
+            catch_ups: Vec::new(),
             claims: BTreeMap::new(),
             own: BTreeMap::new(),
             waiting: BTreeSet::new(),
             problem: None,
-            create_at: None,
-            last_call: CallId(0),
+            is_setup_problem: false,
+            has_new_problem: false,
             renew_at: cx.now.monotonic.after_ms(config.claim_renewal_ms.into()),
         }
     }
 
     pub(super) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
-        self.admin.drive(cx, input);
+        match self.setup.drive(cx, input) {
+            Some(Ok(_)) if self.is_setup_problem => self.set_problem(None),
+            Some(Err(error)) => self.on_setup_error(&error),
+            _ => {}
+        }
         self.producer.drive(cx, input);
         self.reader.drive(cx, input);
     }
@@ -128,9 +133,7 @@ impl Owners {
     /// The claims to a name, earliest first. `None` until the topic is loaded.
     pub(super) fn claims(&self, name: &Name) -> Result<Option<&[Claim]>, Error> {
         match &self.problem {
-            _ if self.reader.machine().is_loaded() => {
-                Ok(Some(self.claims.get(name).map_or(&[], Vec::as_slice)))
-            }
+            _ if self.reader.is_loaded() => Ok(Some(self.claims.get(name).map_or(&[], Vec::as_slice))),
             Some(problem) => Err(problem.clone()),
             None => Ok(None),
         }
@@ -141,7 +144,7 @@ impl Owners {
     }
 
     pub(super) fn catch_up(&mut self, cx: &mut Cx<'_, ()>, request: ExchangeId) {
-        self.reader.command(cx, ReaderCommand::CatchUp(RequestId(request.0)));
+        self.catch_ups.push((self.reader.catch_up(cx), request));
     }
 
     pub(super) fn claim(&mut self, cx: &mut Cx<'_, ()>, instance: ClientId, name: Name, claim: Str) {
@@ -182,20 +185,14 @@ impl Owners {
 
     /// Takes the outcomes of the clients. Returns whether the waiting requests should run again.
     fn tend(&mut self, cx: &mut Cx<'_, ()>, notices: &mut Vec<Notice>) -> bool {
-        let (now, problem, mut has_changed) = (cx.now.monotonic, self.problem.clone(), false);
-        while let Some(outcome) = self.reader.outcome() {
-            self.on_read(cx, outcome, notices);
+        let (now, mut has_changed) = (cx.now.monotonic, false);
+        while let Some(event) = self.reader.event(cx) {
+            self.on_read(cx, event, notices);
             has_changed = true;
         }
-        if self.create_at.take_if(|at| *at <= now).is_some() {
-            self.last_call.0 += 1;
-            self.admin.command(cx, AdminCommand::Call(self.last_call, AdminCall::DescribeCluster));
-        }
-        while let Some(outcome) = self.admin.outcome() {
-            if let AdminOutcome::Done(call, result) = outcome {
-                self.on_admin_reply(cx, call, result);
-            }
-        }
+        let reached = self.catch_ups.extract_if(.., |(ticket, _)| self.reader.has_reached(ticket));
+        notices.extend(reached.map(|(_, request)| Notice::CaughtUp(request)));
+
         if self.renew_at <= now {
             self.renew(cx);
         }
@@ -211,64 +208,41 @@ impl Owners {
             }
         }
         if let Some(reason) = self.reader.take_refusal() {
-            self.problem = Some(self.failure(Code::KAFKA, reason));
+            self.set_problem(Some(self.failure(Code::KAFKA, reason)));
         }
-        has_changed || self.problem != problem
+        std::mem::take(&mut self.has_new_problem) || has_changed
     }
 
-    fn on_read(&mut self, cx: &mut Cx<'_, ()>, outcome: ReaderOutcome, notices: &mut Vec<Notice>) {
-        match outcome {
-            ReaderOutcome::Records(records) => {
-                notices.extend(records.iter().filter_map(|it| self.apply(cx, it)))
+    fn on_read(&mut self, cx: &mut Cx<'_, ()>, event: StateEvent, notices: &mut Vec<Notice>) {
+        match event {
+            StateEvent::Records(records) => {
+                notices.extend(records.iter().filter_map(|record| self.apply(cx, record)))
             }
-            ReaderOutcome::Loaded => (self.create_at, self.problem) = (None, None),
-            ReaderOutcome::CaughtUp(request) => notices.push(Notice::CaughtUp(ExchangeId(request.0))),
-            ReaderOutcome::Reset => {
+            StateEvent::Loaded => self.set_problem(None),
+            StateEvent::Replaced => {
                 self.claims.clear();
                 self.renew(cx);
             }
-            ReaderOutcome::Unavailable(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
-                (self.create_at, self.problem) = (Some(cx.now.monotonic), None);
-            }
-            ReaderOutcome::Unavailable(code) | ReaderOutcome::Error(ConsumerError::Partition(_, code))
-                if ErrorClass::of(code) == ErrorClass::Fatal =>
-            {
-                self.problem = Some(self.failure(Code::KAFKA, code));
+            StateEvent::Unreadable(error) if error.is_missing() => self.setup.repeat(cx.now.monotonic),
+            StateEvent::Unreadable(error) if error.code().is_some() && !error.is_retriable() => {
+                self.set_problem(Some(self.failure(Code::KAFKA, error)));
             }
             _ => {}
         }
     }
 
-    /// Creates the topic, with as many replicas as the cluster allows.
-    fn on_admin_reply(&mut self, cx: &mut Cx<'_, ()>, call: CallId, result: Result<AdminReply, AdminError>) {
-        match result {
-            Ok(AdminReply::Cluster(cluster)) => {
-                let brokers = cluster.brokers.iter().filter(|broker| !broker.is_fenced).count();
-                let configs = [("cleanup.policy", "compact"), ("segment.bytes", "16777216")];
-                let topic = NewTopic {
-                    name: self.topic.clone(),
-                    partitions: 1,
-                    replication_factor: brokers.clamp(1, REPLICAS_MAX) as i16,
-                    configs: configs.into_iter().map(|(key, value)| (key.into(), value.into())).collect(),
-                    ..NewTopic::default()
-                };
-                return self
-                    .admin
-                    .command(cx, AdminCommand::Call(call, AdminCall::CreateTopics(vec![topic], false)));
-            }
-            Ok(AdminReply::TopicsCreated(mut results)) => match results.remove(&self.topic) {
-                Some(Err(error)) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-                    // A broker may have gone since the cluster was described.
-                    let is_final = ErrorClass::of(error.code) == ErrorClass::Fatal
-                        && error.code != ErrorCode::INVALID_REPLICATION_FACTOR;
-                    self.problem =
-                        Some(self.failure(if is_final { Code::KAFKA } else { Code::RETRIABLE }, error));
-                }
-                _ => return self.problem = None,
-            },
-            _ => {}
+    /// A request has its own timeout for a cluster that does not respond.
+    fn on_setup_error(&mut self, error: &SetupError) {
+        if !matches!(error, SetupError::Cluster(_)) {
+            let code = if error.is_retriable() { Code::RETRIABLE } else { Code::KAFKA };
+            self.set_problem(Some(self.failure(code, error)));
+            self.is_setup_problem = true;
         }
-        self.create_at = Some(cx.now.monotonic.after_ms(CREATION_RETRY_MS));
+    }
+
+    fn set_problem(&mut self, problem: Option<Error>) {
+        self.has_new_problem |= self.problem != problem;
+        (self.problem, self.is_setup_problem) = (problem, false);
     }
 
     /// Records that no proxy has written are ignored.
@@ -330,8 +304,8 @@ impl Owners {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         let clients =
-            [self.admin.next_deadline(), self.producer.next_deadline(), self.reader.next_deadline()];
-        earliest(clients.into_iter().chain([self.create_at, Some(self.renew_at)]))
+            [self.setup.next_deadline(), self.producer.next_deadline(), self.reader.next_deadline()];
+        earliest(clients.into_iter().chain([Some(self.renew_at)]))
     }
 }
 
@@ -343,7 +317,8 @@ impl Proxy {
         Some(self.consumers.owners.get_or_insert_with(|| {
             let owners = Owners::open(cx, &self.config, topic.clone());
             self.clients.extend(
-                [owners.admin.id(), owners.producer.id(), owners.reader.id()].map(|id| (id, Part::Owners)),
+                [owners.setup.client_id(), owners.producer.id(), owners.reader.reader_id()]
+                    .map(|id| (id, Part::Owners)),
             );
             owners
         }))
@@ -375,6 +350,19 @@ impl Proxy {
             }
         }
     }
+}
+
+/// It has as many replicas as the cluster allows.
+fn topic_spec(name: &Str) -> TopicSpec {
+    let configs = [("cleanup.policy", "compact"), ("segment.bytes", "16777216")];
+    let topic = NewTopic {
+        name: name.clone(),
+        partitions: 1,
+        replication_factor: REPLICAS_MAX,
+        configs: configs.into_iter().map(|(key, value)| (key.into(), value.into())).collect(),
+        ..NewTopic::default()
+    };
+    TopicSpec { fits_cluster: true, ..TopicSpec::new(topic) }
 }
 
 fn own_value(cx: &Cx<'_, ()>, since: Option<i64>) -> ClaimValue {

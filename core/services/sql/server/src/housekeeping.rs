@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_client::admin::{
     AdminCall, AdminReply, ApiError, ConfigChange, ConfigResource, ConfigResourceType, NewTopic,
 };
+use klamm_service::state_topic::{SetupError, TopicSpec};
 use klamm_service::{Bytes, Event, Str, Timestamp};
 use klamm_sql::ProcessingLog;
 use klamm_wire::ErrorCode;
 
 use crate::error::{Code, Error, Step, Stop, fail};
 use crate::job::{Io, all};
-use crate::kafka::Topic;
 use crate::statements::Script;
 
 /// The message with which the first task lets the others read the command topic.
@@ -22,6 +22,7 @@ const RETRY_MS: i64 = 1_000;
 enum Stage {
     #[default]
     Preparing,
+    Opening,
     Loading,
     /// It declares the stream of the processing log.
     Declaring(Box<Script>),
@@ -42,7 +43,8 @@ impl Housekeeping {
             io.waits.deadline = None;
             io.sleep_until(self.resume_at)?;
             self.stage = match &mut self.stage {
-                Stage::Preparing => prepare(io).map(|()| Stage::Loading)?,
+                Stage::Preparing => prepare(io).map(|()| Stage::Opening)?,
+                Stage::Opening => open(io).map(|()| Stage::Loading)?,
                 Stage::Loading => {
                     io.until(io.node.log.is_loaded)?;
                     first_statement(io).map_or(Stage::Idle, |script| Stage::Declaring(Box::new(script)))
@@ -68,7 +70,9 @@ impl Housekeeping {
     /// An unavailable cluster is waited for. Any other error at the start stops the server.
     pub(crate) fn on_failure(&mut self, io: &mut Io<'_, '_>, error: &Error) {
         match self.stage {
-            Stage::Preparing | Stage::Loading | Stage::Declaring(_) if error.code != Code::NOT_READY => {
+            Stage::Preparing | Stage::Opening | Stage::Loading | Stage::Declaring(_)
+                if error.code != Code::NOT_READY =>
+            {
                 return io.cx.fail(&error.message);
             }
             Stage::Declaring(_) => self.stage = Stage::Loading,
@@ -88,6 +92,7 @@ fn prepare(io: &mut Io<'_, '_>) -> Step {
     let AdminReply::Cluster(cluster) = io.admin(AdminCall::DescribeCluster)? else {
         return Err(Stop::Pending);
     };
+    io.node.cluster_id = cluster.cluster_id;
     let config = io.node.config.clone();
     let replicas = config.command_replicas.unwrap_or(cluster.brokers.len().clamp(1, 3) as i16);
     let min_isr =
@@ -99,39 +104,41 @@ fn prepare(io: &mut Io<'_, '_>) -> Step {
         ("retention.ms", "-1"),
         ("unclean.leader.election.enable", "false"),
     ];
-    let mut wanted = vec![new_topic(config.command_topic(), 1, replicas, configs)];
+    let commands = TopicSpec::new(new_topic(config.command_topic(), 1, replicas, configs));
+    let mut wanted = vec![TopicSpec { needs_one_partition: true, ..commands }];
     let log = &config.processing_log;
     if let Some(name) = config.processing_topic().filter(|_| log.creates_topic) {
-        wanted.push(new_topic(
-            name,
-            log.partitions,
-            log.replicas.unwrap_or(replicas),
-            [("cleanup.policy", "delete")],
-        ));
+        let (replicas, configs) = (log.replicas.unwrap_or(replicas), [("cleanup.policy", "delete")]);
+        wanted.push(TopicSpec::new(new_topic(name, log.partitions, replicas, configs)));
     }
-    let commands = all(wanted.into_iter().map(|topic| ensure(io, topic)))?[0];
-    if commands.partitions != 1 {
-        let name = config.command_topic();
-        return fail(Code::SERVER, format_args!("the command topic {name} must have exactly one partition"));
+
+    let prepared = io.node.log.prepare(io.cx, &config, wanted);
+    io.until(prepared.is_some())?;
+    match prepared {
+        Some(Err(SetupError::Partitions(name, _))) => {
+            fail(Code::SERVER, format_args!("the command topic {name} must have exactly one partition"))
+        }
+        Some(Err(error)) => fail(if error.is_retriable() { Code::NOT_READY } else { Code::SERVER }, error),
+        _ => Ok(()),
     }
+}
+
+/// Lets all tasks read the command topic.
+fn open(io: &mut Io<'_, '_>) -> Step {
+    let config = io.node.config.clone();
     if let Some(name) = config.processing_topic() {
-        io.topic(&name)?;
+        // The brokers may not all know a topic that has just been created.
+        io.topic(&name).map_err(|stop| match stop {
+            Stop::Failed(error) if error.code == Code::STATEMENT && config.processing_log.creates_topic => {
+                Code::NOT_READY.because(error.message).into()
+            }
+            stop => stop,
+        })?;
     }
-    io.node.cluster_id = cluster.cluster_id;
+
     io.node.log.open(io.cx, &config);
     (1..io.cx.instance.tasks).for_each(|task| io.cx.message(task, TOPIC_EXISTS));
     Ok(())
-}
-
-fn ensure(io: &mut Io<'_, '_>, topic: NewTopic) -> Step<Topic> {
-    let name = topic.name.clone();
-    if io.topics([&name])?.is_empty() {
-        create_topic(io, topic)?;
-    }
-    io.topic(&name).map_err(|stop| match stop {
-        Stop::Failed(error) if error.code == Code::STATEMENT => Code::NOT_READY.because(error.message).into(),
-        stop => stop,
-    })
 }
 
 pub(crate) fn new_topic<'a>(

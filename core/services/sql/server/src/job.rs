@@ -11,6 +11,7 @@ use klamm_client::producer::ProducerRecord;
 use klamm_schema_client::{Choice, Registry, Writer};
 use klamm_service::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use klamm_service::http::{HeaderValue, Method, StatusCode};
+use klamm_service::state_topic::Ticket;
 use klamm_service::{Body, ClientId, Collected, Cx, ExchangeId, RequestHead, Str, Timestamp, earliest};
 use klamm_streams_runtime::Answer;
 use klamm_wire::ErrorCode;
@@ -63,7 +64,7 @@ pub(crate) struct Waits {
     pub(crate) answers: VecDeque<(usize, Answer)>,
     /// A client of its own, whose cache does not outlive a change of the registry's subjects.
     pub(crate) registry: Option<Registry>,
-    catch_up: Option<u64>,
+    catch_up: Option<Ticket>,
     retries: u32,
     retry_at: Option<Timestamp>,
     admin: Vec<AdminWait>,
@@ -161,8 +162,9 @@ impl Io<'_, '_> {
 
     /// Waits until the catalogue has the statements that were acknowledged before the job's first call of this.
     pub(crate) fn catch_up(&mut self) -> Step {
-        let ticket = *self.waits.catch_up.get_or_insert_with(|| self.node.log.catch_up(self.cx));
-        self.until(self.node.log.has_caught_up(ticket))
+        let ticket = self.waits.catch_up.get_or_insert_with(|| self.node.log.catch_up(self.cx));
+        let has_caught_up = self.node.log.has_caught_up(ticket);
+        self.until(has_caught_up)
     }
 
     /// An admin call with the caller's permissions.

@@ -3,17 +3,14 @@
 use std::fmt::{Debug, Display};
 
 use bytes::Bytes;
-use klamm_client::admin::{
-    Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, CallId, NewTopic,
-};
-use klamm_client::producer::{
-    Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
-};
-use klamm_client::reader::{ReaderConfig, ReaderOutcome, TopicReader};
-use klamm_client::{ClientMachine, ClusterConfig, ErrorClass};
+use klamm_client::admin::NewTopic;
 use klamm_connect_api::{Cx, Error, Input, TaskId};
-use klamm_service::{Client, DefinedCluster, Definition, Event, Rng, Timestamp};
-use klamm_wire::{ErrorCode, Str};
+use klamm_service::state_topic::{
+    ClusterAccess, ReadError, SetupError, SetupStep, StateEvent, StateRecord, StateTopic, TopicSetup,
+    TopicSpec, WriterConfig,
+};
+use klamm_service::{DefinedCluster, Definition, Event, Timestamp};
+use klamm_wire::Str;
 
 use super::config::HistorySetup;
 
@@ -40,17 +37,23 @@ pub(super) struct KafkaTopic {
     name: Str,
     client_id: Str,
     stage: Stage,
-    appended: u64,
-    stored: u64,
 }
 
 /// In this order.
 #[derive(Clone, Debug)]
 enum Stage {
     Defining(Definition),
-    Creating(Box<(DefinedCluster, Client<Admin>)>),
-    Reading(Box<(DefinedCluster, Client<TopicReader>)>, Vec<Bytes>),
-    Writing(Box<Client<Producer>>),
+    Creating(Box<(ClusterAccess, TopicSetup)>),
+    Open(Box<Log>),
+}
+
+#[derive(Clone, Debug)]
+struct Log {
+    topic: StateTopic,
+    /// The records that have been read, until they are returned.
+    read: Option<Vec<Bytes>>,
+    /// Appended records that wait for the running write.
+    waiting: Vec<StateRecord>,
 }
 
 impl HistoryTopic for KafkaTopic {
@@ -61,28 +64,24 @@ impl HistoryTopic for KafkaTopic {
         })
     }
 
-    fn append(&mut self, cx: &mut Cx<'_>, record: Bytes) {
-        let Stage::Writing(producer) = &mut self.stage else { panic!("the schema history is not loaded") };
-        self.appended += 1;
-        let record = ProducerRecord {
-            topic: self.name.clone(),
-            partition: Some(0),
-            value: Some(record),
-            ..Default::default()
-        };
-        producer.command(cx, ProducerCommand::Send(RecordId(self.appended), record));
+    fn append(&mut self, _: &mut Cx<'_>, record: Bytes) {
+        let Stage::Open(log) = &mut self.stage else { panic!("the schema history is not loaded") };
+        log.waiting.push(StateRecord { partition: Some(0), key: None, value: Some(record) });
+        log.maybe_write();
     }
 
     fn is_settled(&self) -> bool {
-        self.stored == self.appended
+        match &self.stage {
+            Stage::Open(log) if log.read.is_none() => log.waiting.is_empty() && log.topic.is_writable(),
+            _ => true,
+        }
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {
         match &self.stage {
             Stage::Defining(_) => None,
-            Stage::Creating(it) => it.1.next_deadline(),
-            Stage::Reading(it, _) => it.1.next_deadline(),
-            Stage::Writing(producer) => producer.next_deadline(),
+            Stage::Creating(creating) => creating.1.next_deadline(),
+            Stage::Open(log) => log.topic.next_deadline(),
         }
     }
 }
@@ -90,13 +89,7 @@ impl HistoryTopic for KafkaTopic {
 impl KafkaTopic {
     pub(super) fn new(cx: &mut Cx<'_>, setup: &HistorySetup, task: &TaskId) -> Self {
         let stage = Stage::Defining(Definition::new(cx, setup.cluster.clone()));
-        Self {
-            name: setup.topic.clone(),
-            client_id: format!("{task}-schema-history").into(),
-            stage,
-            appended: 0,
-            stored: 0,
-        }
+        Self { name: setup.topic.clone(), client_id: format!("{task}-schema-history").into(), stage }
     }
 
     fn advance(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Result<Option<Vec<Bytes>>, String> {
@@ -105,45 +98,33 @@ impl KafkaTopic {
                 if let Some(cluster) =
                     definition.result(input).transpose().map_err(|error| error.to_string())?
                 {
-                    self.start_creating(cx, cluster);
+                    self.start_creating(cx, &cluster);
                 }
             }
-            Stage::Creating(creating) => {
-                drive(&mut creating.1, cx, input)?;
-                if let Some(AdminOutcome::Done(_, result)) = creating.1.outcome() {
-                    let cluster = creating.0.clone();
-                    check_creation(result)?;
-                    let name = self.name.clone();
-                    let reader =
-                        self.open(cx, &cluster, |it, rng| TopicReader::new(ReaderConfig::new(it, name), rng));
-                    self.enter(cx, Stage::Reading(Box::new((cluster, reader)), Vec::new()));
-                }
-            }
-            Stage::Reading(reading, records) => {
-                drive(&mut reading.1, cx, input)?;
-                if read(cx, &mut reading.1, records)? {
-                    let (cluster, records) = (reading.0.clone(), std::mem::take(records));
-                    let producer = self.open(cx, &cluster, producer);
-                    self.enter(cx, Stage::Writing(Box::new(producer)));
-                    return Ok(Some(records));
-                }
-            }
-            Stage::Writing(producer) => {
-                drive(producer, cx, input)?;
-                while let Some(outcome) = producer.outcome() {
-                    match outcome {
-                        ProducerOutcome::Delivered { .. } => self.stored += 1,
-                        ProducerOutcome::Failed { reason, .. } => return Err(reason.to_string()),
-                        _ => {}
+            Stage::Creating(creating) => match creating.1.drive(cx, input) {
+                None => {}
+                Some(Ok(_)) => {
+                    let log = Stage::Open(Box::new(Log::open(cx, &creating.0, &self.name)));
+                    if let Stage::Creating(creating) = std::mem::replace(&mut self.stage, log) {
+                        creating.1.close(cx);
                     }
                 }
-            }
+                Some(Err(SetupError::Cluster(error))) => {
+                    return Err(format!("{error}. Check schema.history.internal.kafka.bootstrap.servers"));
+                }
+                // An administrator can create it for a client that may not.
+                Some(Err(error @ SetupError::Denied(_, SetupStep::Create, _))) => warn(cx, &error),
+                Some(Err(error)) if error.is_retriable() => warn(cx, &error),
+                Some(Err(error)) => return Err(error.to_string()),
+            },
+            Stage::Open(log) => return log.drive(cx, input),
         }
         Ok(None)
     }
 
-    fn start_creating(&mut self, cx: &mut Cx<'_>, cluster: DefinedCluster) {
-        let mut admin = self.open(cx, &cluster, |config, rng| Admin::new(config, ADMIN_TIMEOUT_MS, rng));
+    fn start_creating(&mut self, cx: &mut Cx<'_>, cluster: &DefinedCluster) {
+        let mut access = ClusterAccess::defined(cluster);
+        access.config.client_id = self.client_id.clone();
         let topic = NewTopic {
             name: self.name.clone(),
             partitions: 1,
@@ -151,85 +132,59 @@ impl KafkaTopic {
             assignments: [].into(),
             configs: TOPIC_CONFIGS.into_iter().map(|(key, value)| (key.into(), value.into())).collect(),
         };
-        admin.command(cx, AdminCommand::Call(CallId(0), AdminCall::CreateTopics(vec![topic], false)));
-        self.stage = Stage::Creating(Box::new((cluster, admin)));
+
+        let setup = TopicSetup::new(cx, &access, ADMIN_TIMEOUT_MS, vec![TopicSpec::new(topic)]);
+        self.stage = Stage::Creating(Box::new((access, setup)));
+    }
+}
+
+impl Log {
+    fn open(cx: &mut Cx<'_>, access: &ClusterAccess, name: &Str) -> Self {
+        // It waits for as long as the cluster is unavailable, like the producer of the task.
+        let mut writer = WriterConfig::new(access.clone());
+        (writer.producer.max_block_ms, writer.producer.delivery_timeout_ms) = (u32::MAX, u32::MAX);
+        // A stale end would hide the last change of a table. Debezium also skips a record without a value.
+        writer.barrier = Some(StateRecord::default());
+
+        let mut topic = StateTopic::open(cx, access, name.clone());
+        topic.enable_writes(writer);
+        Self { topic, read: Some(Vec::new()), waiting: Vec::new() }
     }
 
-    fn open<M: ClientMachine>(
-        &self,
-        cx: &mut Cx<'_>,
-        cluster: &DefinedCluster,
-        create: impl FnOnce(ClusterConfig, Rng) -> M,
-    ) -> Client<M> {
-        let mut client = Client::open_in(cx, cluster, |config, rng| {
-            create(
-                ClusterConfig {
-                    client_id: self.client_id.clone(),
-                    allow_auto_create_topics: false,
-                    ..config
-                },
-                rng,
-            )
-        });
-        client.drive(cx, &mut Input::Start);
-        client
-    }
-
-    fn enter(&mut self, cx: &mut Cx<'_>, stage: Stage) {
-        match std::mem::replace(&mut self.stage, stage) {
-            Stage::Creating(creating) => creating.1.close(cx),
-            Stage::Reading(reading, _) => reading.1.close(cx),
-            Stage::Defining(_) | Stage::Writing(_) => {}
+    fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Result<Option<Vec<Bytes>>, String> {
+        self.topic.drive(cx, input);
+        if let Some(refusal) = self.topic.take_refusal() {
+            return Err(format!("authentication failed: {refusal}"));
         }
-    }
-}
 
-fn drive<M: ClientMachine>(client: &mut Client<M>, cx: &mut Cx<'_>, input: &mut Input) -> Result<(), String> {
-    client.drive(cx, input);
-    client.take_refusal().map_or(Ok(()), |error| Err(format!("authentication failed: {error}")))
-}
-
-/// A client that may not create topics can use one that exists.
-fn check_creation(result: Result<AdminReply, AdminError>) -> Result<(), String> {
-    let harmless = [ErrorCode::TOPIC_ALREADY_EXISTS, ErrorCode::TOPIC_AUTHORIZATION_FAILED];
-    match result {
-        Ok(AdminReply::TopicsCreated(mut topics)) => match topics.pop_first() {
-            Some((_, Err(error))) if !harmless.contains(&error.code) => Err(error.to_string()),
-            _ => Ok(()),
-        },
-        Ok(_) => Ok(()),
-        Err(error) => Err(format!("{error}. Check schema.history.internal.kafka.bootstrap.servers")),
-    }
-}
-
-/// Returns whether the topic has been read to its end.
-fn read(cx: &mut Cx<'_>, reader: &mut Client<TopicReader>, records: &mut Vec<Bytes>) -> Result<bool, String> {
-    let mut warn = |reason: &dyn Display| {
-        cx.observe(Event::warn("cannot read the schema history yet").with("reason", reason.to_string()));
-    };
-    while let Some(outcome) = reader.outcome() {
-        match outcome {
-            ReaderOutcome::Records(read) => {
-                records.extend(read.into_iter().filter_map(|record| record.value))
+        let mut loaded = None;
+        while let Some(event) = self.topic.event(cx) {
+            match (event, &mut self.read) {
+                (StateEvent::Records(records), Some(read)) => {
+                    read.extend(records.into_iter().filter_map(|record| record.value));
+                }
+                (StateEvent::Replaced, Some(read)) => read.clear(),
+                (StateEvent::Loaded, Some(_)) => self.topic.claim(cx),
+                (StateEvent::ReadBack, Some(_)) => loaded = self.read.take(),
+                (StateEvent::Unreadable(error @ ReadError::Topic(_)), _) if !error.is_retriable() => {
+                    return Err(error.to_string());
+                }
+                (StateEvent::Unreadable(error), _) => warn(cx, &error),
+                (StateEvent::WriteFailed(failure), _) => return Err(failure.error.to_string()),
+                _ => {}
             }
-            ReaderOutcome::Loaded => return Ok(true),
-            ReaderOutcome::Reset => records.clear(),
-            ReaderOutcome::Unavailable(code) if ErrorClass::of(code).is_retriable() => warn(&code),
-            ReaderOutcome::Unavailable(code) => return Err(code.to_string()),
-            ReaderOutcome::Error(error) => warn(&error),
-            _ => {}
+        }
+        self.maybe_write();
+        Ok(loaded)
+    }
+
+    fn maybe_write(&mut self) {
+        if self.topic.is_writable() && !self.waiting.is_empty() {
+            self.topic.write(std::mem::take(&mut self.waiting));
         }
     }
-    Ok(false)
 }
 
-/// It waits for as long as the cluster is unavailable, like the producer of the task.
-fn producer(cluster: ClusterConfig, rng: Rng) -> Producer {
-    let config = ProducerConfig {
-        cluster,
-        max_block_ms: u32::MAX,
-        delivery_timeout_ms: u32::MAX,
-        ..Default::default()
-    };
-    Producer::new(config, rng)
+fn warn(cx: &mut Cx<'_>, reason: &dyn Display) {
+    cx.observe(Event::warn("cannot read the schema history yet").with("reason", reason.to_string()));
 }

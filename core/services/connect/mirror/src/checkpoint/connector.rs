@@ -89,10 +89,10 @@ impl CheckpointConnector {
         }
     }
 
-    fn end_round(&mut self, cx: &Cx<'_>) {
+    fn end_round(&mut self, cx: &mut Cx<'_>) {
         let mut found = std::mem::take(&mut self.found);
         if std::mem::take(&mut self.is_incomplete) {
-            self.schedule.failed(cx.now);
+            self.schedule.failed(cx);
             found.extend(self.groups.iter().flatten().cloned());
             if found.is_empty() {
                 return; // the tasks of an earlier run of this connector continue

@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 
 use klamm_client::consumer::ConsumerRecord;
-use klamm_client::reader::{ReaderConfig, ReaderOutcome, TopicReader};
 use klamm_common::types::{Offset, TopicPartition};
 use klamm_connect_api::{Cx, Input};
-use klamm_service::{Client, DefinedCluster, Event, Timestamp};
-use klamm_wire::{ErrorCode, Str};
+use klamm_service::state_topic::{ClusterAccess, StateEvent, StateTopic};
+use klamm_service::{DefinedCluster, Event, Timestamp};
+use klamm_wire::Str;
 
 use crate::admin::warn;
 use crate::runs::{Incarnation, RunRecord};
@@ -26,8 +26,7 @@ pub(super) struct RunStore {
     topic: Str,
     cluster: DefinedCluster,
     /// `None` until the offsets of the groups are known.
-    reader: Option<Client<TopicReader>>,
-    is_loaded: bool,
+    reader: Option<StateTopic>,
     partitions: BTreeMap<Key, Runs>,
     /// The lowest offset of any group in each partition that has one.
     floors: BTreeMap<Key, Offset>,
@@ -42,7 +41,6 @@ impl RunStore {
             topic,
             cluster,
             reader: None,
-            is_loaded: false,
             partitions: BTreeMap::new(),
             floors: BTreeMap::new(),
             allowance: READ_RUNS_MIN,
@@ -52,7 +50,7 @@ impl RunStore {
 
     /// Whether the runs are complete for the floors. After compaction, a part of the topic has gaps that mean nothing.
     pub(super) fn is_loaded(&self) -> bool {
-        self.is_loaded
+        self.reader.as_ref().is_some_and(StateTopic::is_loaded)
     }
 
     pub(super) fn translation(&self, key: &Key) -> Option<Translation> {
@@ -74,18 +72,16 @@ impl RunStore {
     pub(super) fn handle(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
         let Some(reader) = &mut self.reader else { return };
         reader.drive(cx, input);
-        while let Some(outcome) = self.reader.as_mut().and_then(Client::outcome) {
-            match outcome {
-                ReaderOutcome::Records(records) => {
+        while let Some(event) = self.reader.as_mut().and_then(|reader| reader.event(cx)) {
+            match event {
+                StateEvent::Records(records) => {
                     records.into_iter().for_each(|record| self.on_record(cx, record))
                 }
-                ReaderOutcome::Loaded => self.is_loaded = true,
-                ReaderOutcome::Reset => (self.partitions, self.is_loaded) = (BTreeMap::new(), false),
-                ReaderOutcome::Unavailable(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
+                StateEvent::Replaced => self.partitions.clear(),
+                StateEvent::Unreadable(error) if error.is_missing() => {
                     self.warn(cx, "the topic does not exist yet; Klamm's MirrorSourceConnector creates it");
                 }
-                ReaderOutcome::Unavailable(code) => self.warn(cx, code),
-                ReaderOutcome::Error(error) => self.warn(cx, error),
+                StateEvent::Unreadable(error) => self.warn(cx, error),
                 _ => {}
             }
         }
@@ -97,14 +93,11 @@ impl RunStore {
 
     fn reload(&mut self, cx: &mut Cx<'_>) {
         cx.observe(Event::debug("reading the runs").with("topic", self.topic.clone()));
-        let mut reader = Client::open_in(cx, &self.cluster, |cluster, rng| {
-            TopicReader::new(ReaderConfig::new(cluster, self.topic.clone()), rng)
-        });
-        reader.drive(cx, &mut Input::Start);
+        let reader = StateTopic::open(cx, &ClusterAccess::defined(&self.cluster), self.topic.clone());
         if let Some(old) = self.reader.replace(reader) {
             old.close(cx);
         }
-        (self.partitions, self.is_loaded) = (BTreeMap::new(), false);
+        self.partitions.clear();
     }
 
     fn on_record(&mut self, cx: &mut Cx<'_>, record: ConsumerRecord) {

@@ -48,7 +48,7 @@ impl AclSync {
             self.on_reply(cx, side, reply);
             if self.admins.is_idle() {
                 self.admins.disconnect(cx);
-                if has_timed_out { self.schedule.failed(cx.now) } else { self.schedule.succeeded(cx.now) }
+                if has_timed_out { self.schedule.failed(cx) } else { self.schedule.succeeded(cx.now) }
             }
         }
     }

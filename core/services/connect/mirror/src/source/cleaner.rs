@@ -10,9 +10,9 @@ use klamm_client::consumer::ConsumerRecord;
 use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId,
 };
-use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
 use klamm_common::types::{Offset, TopicPartition};
 use klamm_connect_api::{Cx, Input};
+use klamm_service::state_topic::{ClusterAccess, ReadError, StateEvent, StateTopic};
 use klamm_service::{Client, DefinedCluster, Event, Timestamp, earliest};
 use klamm_wire::Str;
 
@@ -40,7 +40,7 @@ pub(super) struct Cleaner {
 
 #[derive(Clone, Debug)]
 struct Pass {
-    reader: Client<TopicReader>,
+    reader: StateTopic,
     producer: Client<Producer>,
     finder: Finder,
     sent: usize,
@@ -139,10 +139,7 @@ impl Cleaner {
     }
 
     fn begin(&mut self, cx: &mut Cx<'_>, finder: Finder) {
-        let mut reader = Client::open_in(cx, &self.reader, |cluster, rng| {
-            TopicReader::new(ReaderConfig::new(cluster, self.topic.clone()), rng)
-        });
-        reader.drive(cx, &mut Input::Start);
+        let reader = StateTopic::open(cx, &ClusterAccess::defined(&self.reader), self.topic.clone());
         let producer = Client::open_in(cx, &self.writer, |mut cluster, rng| {
             cluster.allow_auto_create_topics = false;
             let delivery_timeout_ms = cluster.request_timeout_ms.saturating_add(120_000);
@@ -159,11 +156,11 @@ impl Pass {
         self.reader.drive(cx, input);
         self.producer.drive(cx, input);
         let was_full = self.unacknowledged > TOMBSTONES_MAX;
-        while let Some(outcome) = self.reader.outcome() {
-            match outcome {
-                ReaderOutcome::Records(records) if !self.is_read => self.on_records(cx, topic, records),
-                ReaderOutcome::Loaded => self.is_read = true,
-                ReaderOutcome::Unavailable(code) => return Some(Err(code.to_string())),
+        while let Some(event) = self.reader.event(cx) {
+            match event {
+                StateEvent::Records(records) if !self.is_read => self.on_records(cx, topic, records),
+                StateEvent::Loaded => self.is_read = true,
+                StateEvent::Unreadable(error @ ReadError::Topic(_)) => return Some(Err(error.to_string())),
                 _ => {}
             }
         }
@@ -175,7 +172,7 @@ impl Pass {
             }
         }
         if was_full != (self.unacknowledged > TOMBSTONES_MAX) {
-            self.reader.command(cx, if was_full { ReaderCommand::Resume } else { ReaderCommand::Pause });
+            self.reader.set_paused(cx, !was_full);
         }
         (self.is_read && self.unacknowledged == 0).then_some(Ok(()))
     }

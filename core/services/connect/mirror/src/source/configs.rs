@@ -108,7 +108,7 @@ impl ConfigSync {
             self.on_reply(cx, step, reply);
             if self.admins.is_idle() {
                 self.admins.disconnect(cx);
-                if has_failed { self.schedule.failed(cx.now) } else { self.schedule.succeeded(cx.now) }
+                if has_failed { self.schedule.failed(cx) } else { self.schedule.succeeded(cx.now) }
             }
         }
     }

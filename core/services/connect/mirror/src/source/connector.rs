@@ -48,7 +48,7 @@ struct Recording {
 }
 
 impl SourceConnector {
-    fn new(cx: &Cx<'_>, flow: &Flow, tasks_max: u32, clusters: &[DefinedCluster]) -> Self {
+    fn new(cx: &mut Cx<'_>, flow: &Flow, tasks_max: u32, clusters: &[DefinedCluster]) -> Self {
         let [source, target, reader, writer] = clusters else { unreachable!("four clusters were defined") };
         let recording = flow.settings.boolean("emit.offset-syncs.enabled").then(|| {
             let mut runs = flow.internal_topic(flow.policy.runs_topic(), REPLICATION_FACTOR);

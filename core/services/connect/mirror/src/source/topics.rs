@@ -92,7 +92,7 @@ impl TopicSync {
             let is_complete = self.on_reply(cx, step, reply);
             if self.admins.is_idle() {
                 self.source.clear();
-                if is_complete { self.schedule.succeeded(cx.now) } else { self.schedule.failed(cx.now) }
+                if is_complete { self.schedule.succeeded(cx.now) } else { self.schedule.failed(cx) }
             }
         }
     }

@@ -8,10 +8,13 @@ mod entry;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_client::consumer::{ConsumerError, ConsumerRecord, RequestId};
-use klamm_client::reader::{ReaderCommand, ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_client::consumer::ConsumerRecord;
 use klamm_common::types::Offset;
-use klamm_service::{Client, Cx, Event, ExchangeId, Input, Str, Timestamp};
+use klamm_service::state_topic::{
+    ClusterAccess, PreparedTopics, ReadError, SetupError, StateEvent, StateTopic, Ticket, TopicSetup,
+    TopicSpec,
+};
+use klamm_service::{Cx, Event, ExchangeId, Input, Str, Timestamp, earliest};
 use klamm_sql::{ApplyError, Catalog, Command, Settings};
 use klamm_wire::ErrorCode;
 
@@ -104,10 +107,11 @@ pub(crate) struct CommandLog {
     pub(crate) is_loaded: bool,
     /// The entries that jobs have sent.
     pub(crate) awaited: BTreeMap<ExchangeId, Awaited>,
+    setup: Option<TopicSetup>,
+    /// The result of the setup, until it is taken.
+    prepared: Option<Result<PreparedTopics, SetupError>>,
     /// Opened when the topic exists.
-    reader: Option<Client<TopicReader>>,
-    tickets: u64,
-    caught_up: u64,
+    reader: Option<StateTopic>,
 }
 
 impl CommandLog {
@@ -118,44 +122,59 @@ impl CommandLog {
             is_loaded: false,
             awaited: BTreeMap::new(),
             reader: None,
-            tickets: 0,
-            caught_up: 0,
+            setup: None,
+            prepared: None,
         }
     }
 
+    /// Creates and checks the server's topics. Call it again until it has a result.
+    pub(crate) fn prepare(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        config: &Config,
+        specs: Vec<TopicSpec>,
+    ) -> Option<Result<PreparedTopics, SetupError>> {
+        if self.prepared.is_none() && self.setup.is_none() {
+            let access = ClusterAccess::own(cx);
+            self.setup = Some(TopicSetup::new(cx, &access, config.statement_timeout_ms, specs));
+        }
+        self.prepared.take()
+    }
+
     pub(crate) fn open(&mut self, cx: &mut Cx<'_, ()>, config: &Config) {
-        let create = |cluster, rng| TopicReader::new(ReaderConfig::new(cluster, config.command_topic()), rng);
-        self.reader.get_or_insert_with(|| Client::new(cx, create));
+        let access = ClusterAccess::own(cx);
+        self.reader.get_or_insert_with(|| StateTopic::open(cx, &access, config.command_topic()));
     }
 
     /// Starts to read to the current end, and returns a ticket for [`CommandLog::has_caught_up`].
-    pub(crate) fn catch_up(&mut self, cx: &mut Cx<'_, ()>) -> u64 {
-        self.tickets += 1;
-        self.reader
-            .iter_mut()
-            .for_each(|reader| reader.command(cx, ReaderCommand::CatchUp(RequestId(self.tickets))));
-        self.tickets
+    pub(crate) fn catch_up(&mut self, cx: &mut Cx<'_, ()>) -> Ticket {
+        self.reader.as_mut().map(|reader| reader.catch_up(cx)).unwrap_or_default()
     }
 
-    pub(crate) fn has_caught_up(&self, ticket: u64) -> bool {
-        ticket <= self.caught_up || self.fault.is_some()
+    pub(crate) fn has_caught_up(&self, ticket: &Ticket) -> bool {
+        self.reader.as_ref().is_some_and(|reader| reader.has_reached(ticket)) || self.fault.is_some()
     }
 
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
+        if let Some(result) = self.setup.as_mut().and_then(|setup| setup.drive(cx, input)) {
+            self.setup.take().into_iter().for_each(|setup| setup.close(cx));
+            self.prepared = Some(result);
+        }
         self.reader.iter_mut().for_each(|reader| reader.drive(cx, input));
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.reader.as_ref()?.next_deadline()
+        let setup = self.setup.as_ref().and_then(TopicSetup::next_deadline);
+        earliest([setup, self.reader.as_ref().and_then(StateTopic::next_deadline)])
     }
 
-    /// Applies what the reader has delivered. Returns whether there was anything.
+    /// Applies what the reader has delivered. Returns whether there was anything, or the setup has a result.
     pub(crate) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> bool {
-        let mut has_progress = false;
-        while let Some(outcome) = self.reader.as_mut().and_then(Client::outcome) {
+        let mut has_progress = self.prepared.is_some();
+        while let Some(event) = self.reader.as_mut().and_then(|reader| reader.event(cx)) {
             has_progress = true;
             if self.fault.is_none()
-                && let Err(reason) = self.on_outcome(cx, config, outcome)
+                && let Err(reason) = self.on_event(cx, config, event)
             {
                 let fault = format!("cannot use the command topic {}: {reason}", config.command_topic());
                 cx.observe(Event::error("statements are refused from now on").with("reason", fault.clone()));
@@ -165,33 +184,27 @@ impl CommandLog {
         has_progress
     }
 
-    fn on_outcome(
-        &mut self,
-        cx: &mut Cx<'_, ()>,
-        config: &Config,
-        outcome: ReaderOutcome,
-    ) -> Result<(), String> {
-        match outcome {
-            ReaderOutcome::Records(records) => {
+    fn on_event(&mut self, cx: &mut Cx<'_, ()>, config: &Config, event: StateEvent) -> Result<(), String> {
+        match event {
+            StateEvent::Records(records) => {
                 records.iter().try_for_each(|record| self.on_record(cx, config, record))?;
             }
-            ReaderOutcome::Loaded => {
-                let position = self.reader.as_ref().and_then(|reader| reader.machine().position(0));
+            StateEvent::Loaded => {
+                let position = self.reader.as_ref().and_then(|reader| reader.position(0));
                 if self.state.end == 0 && position > Some(0) {
                     return Err(INCOMPLETE.into());
                 }
                 self.is_loaded = true;
             }
-            ReaderOutcome::CaughtUp(RequestId(ticket)) => self.caught_up = self.caught_up.max(ticket),
-            ReaderOutcome::Reset if !self.state.is_terminated => {
+            StateEvent::Replaced if !self.state.is_terminated => {
                 return Err("it was deleted and created again. Restart all servers".into());
             }
-            ReaderOutcome::Error(ConsumerError::Partition(_, ErrorCode::TOPIC_AUTHORIZATION_FAILED))
-                if !self.is_loaded =>
+            StateEvent::Unreadable(error @ ReadError::Partition(_))
+                if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) && !self.is_loaded =>
             {
                 return Err("the server needs the Read permission on it".into());
             }
-            ReaderOutcome::Error(error) => {
+            StateEvent::Unreadable(error @ ReadError::Partition(_)) => {
                 cx.observe(Event::warn("cannot read the command topic").with("reason", error.to_string()));
             }
             _ => {}
