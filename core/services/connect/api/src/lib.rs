@@ -8,6 +8,7 @@
 
 mod call;
 pub mod client;
+mod compat;
 mod config;
 mod connector;
 mod error;

@@ -1,13 +1,15 @@
-//! What connectors to external servers have in common: TLS settings, backoff, and validation against the server.
+//! What connectors to external servers have in common: TLS settings, and validation against the server.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use dyn_clone::DynClone;
 use klamm_common::config::SecretText;
-use klamm_service::{CallError, Timestamp};
+use klamm_service::CallError;
 
-use crate::call::{Call, Cx, Reply};
+use crate::call::{Call, Reply};
+#[allow(deprecated, reason = "the released path")]
+pub use crate::compat::Backoff;
 use crate::config::{Config, ConfigError};
 use crate::connector::Access;
 
@@ -61,39 +63,6 @@ impl Tls {
             }
         }
         self
-    }
-}
-
-/// Exponential backoff with jitter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Backoff {
-    first_ms: u64,
-    max_ms: u64,
-    failures: u32,
-}
-
-impl Backoff {
-    /// The delay starts at `first_ms`, and doubles up to `max_ms`.
-    pub fn new(first_ms: u32, max_ms: u32) -> Self {
-        Self { first_ms: first_ms.into(), max_ms: max_ms.max(first_ms).into(), failures: 0 }
-    }
-
-    /// Counts a failure, and returns the time of the next attempt.
-    pub fn fail(&mut self, cx: &mut Cx<'_>) -> Timestamp {
-        let delay = (self.first_ms << self.failures.min(31)).min(self.max_ms);
-        self.failures = self.failures.saturating_add(1);
-        let jittered = delay - delay / 5 + cx.rng.below(2 * (delay / 5) + 1);
-        cx.now.monotonic.after_ms(jittered.cast_signed())
-    }
-
-    /// The number of failures since the last success.
-    pub fn failures(&self) -> u32 {
-        self.failures
-    }
-
-    /// Counts a success.
-    pub fn reset(&mut self) {
-        self.failures = 0;
     }
 }
 

@@ -5,9 +5,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use klamm_connect_api::remote::Backoff;
 use klamm_connect_api::{Cx, Error, Input, Machine, Reply, SinkProgress, SinkRecord, SinkTask};
-use klamm_service::{CallError, CallId, Event, Str, Timestamp};
+use klamm_service::{Backoff, CallError, CallId, Event, Str, Timestamp};
 
 use crate::destination::{Destination, Limits, Trouble, Verdict};
 
@@ -177,7 +176,8 @@ impl<D: Destination> BatchTask<D> {
     }
 
     fn wait(&mut self, cx: &mut Cx<'_>, reason: &str, delay_ms: u32) {
-        self.retry_at = self.backoff.fail(cx).max(cx.now.monotonic.after_ms(delay_ms.into()));
+        self.retry_at =
+            self.backoff.fail(cx.now.monotonic, cx.rng).max(cx.now.monotonic.after_ms(delay_ms.into()));
         let event = Event::warn("a request has failed, and is repeated").with("task", self.name.clone());
         cx.observe(event.with("reason", reason));
     }

@@ -4,8 +4,10 @@ use klamm_client::admin::Admin;
 use klamm_client::consumer::{ConsumerConfig, ConsumerOptions, ExtendedConsumer, GroupConfig, OffsetReset};
 use klamm_client::producer::{ExtendedProducer, ProducerConfig};
 use klamm_client::{ClientMachine, ClusterConfig};
+use klamm_common::security::sasl::LoginError;
 use klamm_connect_api::client::{self, is_connection_key, with_prefix};
 use klamm_connect_api::{Config, ConfigError, Cx, Error, Input};
+use klamm_service::state_topic::{ClusterAccess, WriterConfig};
 use klamm_service::{Client, ClientSpec, ClusterProperties, DefinedCluster, Definition, Metrics, Rng};
 use klamm_wire::Str;
 
@@ -74,9 +76,11 @@ pub(crate) fn under(prefix: &str, error: ConfigError) -> ConfigError {
 
 /// Fails if a broker has rejected the credentials of a client.
 pub(crate) fn check_authentication<M: ClientMachine>(client: &mut Client<M>) -> Result<(), Error> {
-    client
-        .take_refusal()
-        .map_or(Ok(()), |error| Err(Error::new(format!("Authentication with Kafka failed: {error}"))))
+    check_refusal(client.take_refusal())
+}
+
+pub(crate) fn check_refusal(refusal: Option<LoginError>) -> Result<(), Error> {
+    refusal.map_or(Ok(()), |error| Err(Error::new(format!("Authentication with Kafka failed: {error}"))))
 }
 
 /// Reports the metrics of a task's producer.
@@ -182,9 +186,36 @@ impl Endpoint {
         }
     }
 
+    /// For the clients of a state topic.
+    pub(crate) fn access(&self, cx: &Cx<'_>, client_id: &str) -> Result<ClusterAccess, Error> {
+        let mut access = match &self.cluster {
+            Some(cluster) => ClusterAccess::defined(cluster),
+            None => {
+                ClusterAccess::named(cx, self.home.clone()).expect("the host has the cluster of the worker")
+            }
+        };
+        access.config = self.cluster_config(cx, client_id)?;
+        Ok(access)
+    }
+
+    /// The writer of a state topic, which never gives a record up.
+    pub(crate) fn writer(&self, cx: &Cx<'_>, client_id: &str) -> Result<WriterConfig, Error> {
+        let access = self.access(cx, client_id)?;
+        let mut producer = ProducerConfig { cluster: access.config.clone(), ..patient_producer() };
+        configure_producer(&self.properties, &mut producer)?;
+
+        let mut writer = WriterConfig::new(access);
+        writer.producer = producer;
+        Ok(writer)
+    }
+
+    pub(crate) fn admin_timeout_ms(&self) -> Result<u32, Error> {
+        Ok(client::positive(&self.properties, "default.api.timeout.ms", 60_000)?)
+    }
+
     pub(crate) fn admin(&self, cx: &mut Cx<'_>, client_id: &str) -> Result<Client<Admin>, Error> {
         let config = self.cluster_config(cx, client_id)?;
-        let timeout_ms = client::positive(&self.properties, "default.api.timeout.ms", 60_000)?;
+        let timeout_ms = self.admin_timeout_ms()?;
         Ok(self.open(cx, |rng| Admin::new(config, timeout_ms, rng)))
     }
 

@@ -2,9 +2,9 @@
 
 use klamm_connect_api::{Cx, Error, Settings, TaskId};
 use klamm_connect_transforms::Failure;
-use klamm_service::{Event, Metrics, Timestamp};
+use klamm_service::{Backoff, Event, Metrics, Rng, Timestamp};
 
-const FIRST_DELAY_MS: i64 = 300;
+const FIRST_DELAY_MS: u32 = 300;
 
 /// Why one record cannot be processed.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ impl From<Failure> for Problem {
 #[derive(Clone, Copy, Debug)]
 struct Retries {
     since: Timestamp,
-    delay_ms: i64,
+    backoff: Backoff,
     next: Option<Timestamp>,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct ErrorPolicy {
     tolerates: bool,
     /// Negative for no limit.
     retry_timeout_ms: i64,
-    delay_max_ms: i64,
+    delay_max_ms: u32,
     logs: bool,
     logs_position: bool,
     retries: Option<Retries>,
@@ -51,7 +51,12 @@ impl ErrorPolicy {
             id,
             tolerates: values.is("errors.tolerance", "all"),
             retry_timeout_ms: values.integer("errors.retry.timeout").unwrap_or(0),
-            delay_max_ms: values.integer("errors.retry.delay.max.ms").unwrap_or(0).max(1),
+            delay_max_ms: values
+                .integer("errors.retry.delay.max.ms")
+                .unwrap_or(0)
+                .max(1)
+                .try_into()
+                .unwrap_or(u32::MAX),
             logs: values.boolean("errors.log.enable"),
             logs_position: values.boolean("errors.log.include.messages"),
             retries: None,
@@ -62,9 +67,9 @@ impl ErrorPolicy {
     }
 
     /// Whether the current record is tried again after this error. If so, it waits until [`ErrorPolicy::next_deadline`].
-    pub(crate) fn retries(&mut self, now: Timestamp, error: &Error) -> bool {
-        let retries =
-            self.retries.take().unwrap_or(Retries { since: now, delay_ms: FIRST_DELAY_MS, next: None });
+    pub(crate) fn retries(&mut self, now: Timestamp, rng: &mut Rng, error: &Error) -> bool {
+        let backoff = Backoff::new(FIRST_DELAY_MS.min(self.delay_max_ms), self.delay_max_ms);
+        let mut retries = self.retries.take().unwrap_or(Retries { since: now, backoff, next: None });
         let limit = if self.retry_timeout_ms < 0 {
             Timestamp(u64::MAX)
         } else {
@@ -73,9 +78,9 @@ impl ErrorPolicy {
         if !error.is_retriable || now >= limit {
             return false;
         }
-        let delay_ms = retries.delay_ms.min(self.delay_max_ms);
-        let next = Some(now.after_ms(delay_ms).min(limit));
-        self.retries = Some(Retries { delay_ms: delay_ms.saturating_mul(2), next, ..retries });
+        let delay_ms = retries.backoff.fail_ms(rng).min(self.delay_max_ms.into());
+        retries.next = Some(now.after_ms(delay_ms).min(limit));
+        self.retries = Some(retries);
         self.failures += 1;
         self.retried += 1;
         true

@@ -226,9 +226,14 @@ fn retries_back_off_until_their_timeout() {
     let keys = connector("errors.retry.timeout=2000 errors.retry.delay.max.ms=700");
     let values: Settings = connector_definition(None, &keys).parse(&keys).unwrap();
     let mut policy = ErrorPolicy::new(TaskId { connector: "c".into(), task: 0 }, &values);
-    assert!(!policy.retries(at(0), &Error::data("permanent")));
+    let rng = &mut Rng::new(1);
+    assert!(!policy.retries(at(0), rng, &Error::data("permanent")));
     let attempts = std::iter::successors(Some(at(0)), |now| {
-        policy.retries(*now, &Error::retriable("later")).then(|| policy.next_deadline().unwrap())
+        policy.retries(*now, rng, &Error::retriable("later")).then(|| policy.next_deadline().unwrap())
     });
-    assert_eq!(attempts.take(9).collect::<Vec<_>>(), [0, 300, 900, 1_600, 2_000].map(at));
+    let attempts: Vec<_> = attempts.take(9).collect();
+    assert_eq!((attempts.len(), attempts[4]), (5, at(2_000)));
+    for (pair, (least_ms, most_ms)) in attempts.windows(2).zip([(240, 360), (480, 700), (560, 700)]) {
+        assert!((pair[0].after_ms(least_ms)..=pair[0].after_ms(most_ms)).contains(&pair[1]), "{pair:?}");
+    }
 }

@@ -1,24 +1,20 @@
 //! Topic creation: the rules of `topic.creation.*`, and the requests that make sure that a topic exists.
 
-use klamm_client::ErrorClass;
-use klamm_client::admin::{
-    Admin, AdminCall, AdminCommand, AdminError, AdminOutcome, AdminReply, ApiError, CallId, ConfigEntry,
-    ConfigResource, ConfigResourceType, NewTopic,
-};
+use klamm_client::admin::NewTopic;
 use klamm_connect_api::client::with_prefix;
 use klamm_connect_api::{Config, ConfigDef, ConfigKey, ConfigType, Cx, Error, Input, Validator};
 use klamm_connect_transforms::java::Regex;
-use klamm_service::{Client, Event, Timestamp, earliest};
-use klamm_wire::{ErrorCode, Str};
+use klamm_service::state_topic::{Cleanup, SetupError, TopicSetup, TopicSpec};
+use klamm_service::{Event, Timestamp};
+use klamm_wire::Str;
 
-use crate::clients::{Endpoint, check_authentication};
+use crate::clients::{Endpoint, check_refusal};
 
 pub(crate) const PREFIX: &str = "topic.creation.";
 pub(crate) const GROUPS: &str = "topic.creation.groups";
 pub(crate) const PARTITIONS: Validator = Validator::Custom(positive_or_default);
 pub(crate) const REPLICATION_FACTOR: Validator = Validator::Custom(positive_or_default);
 const GROUP_KEYS: [&str; 4] = ["include", "exclude", "replication.factor", "partitions"];
-const RETRY_MS: i64 = 1_000;
 
 fn positive_or_default(text: &str) -> Result<(), String> {
     let is_valid = text.parse().is_ok_and(|number: i32| number == -1 || number > 0);
@@ -108,11 +104,8 @@ impl CreationRules {
 /// Creates one topic unless it exists. It waits for as long as the cluster is unavailable.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicCreator {
-    admin: Client<Admin>,
+    setup: TopicSetup,
     topic: NewTopic,
-    /// Whether an existing topic must have `cleanup.policy=compact`.
-    requires_compaction: bool,
-    describe_at: Option<Timestamp>,
 }
 
 impl TopicCreator {
@@ -122,108 +115,66 @@ impl TopicCreator {
         client_id: &str,
         topic: NewTopic,
     ) -> Result<Self, Error> {
-        let admin = endpoint.admin(cx, client_id)?;
-        Ok(Self { admin, topic, requires_compaction: false, describe_at: Some(cx.now.monotonic) })
+        Self::start(cx, endpoint, client_id, TopicSpec::new(topic))
     }
 
-    pub(crate) fn requiring_compaction(self) -> Self {
-        Self { requires_compaction: true, ..self }
+    /// For an offsets topic. One that exists must have `cleanup.policy=compact`.
+    pub(crate) fn compacted(
+        cx: &mut Cx<'_>,
+        endpoint: &Endpoint,
+        client_id: &str,
+        topic: NewTopic,
+    ) -> Result<Self, Error> {
+        Self::start(
+            cx,
+            endpoint,
+            client_id,
+            TopicSpec { cleanup: Cleanup::CompactIfDescribable, ..TopicSpec::new(topic) },
+        )
     }
 
     /// Gives the creator in `slot` its share of an input, and empties the slot when the topic exists.
     pub(crate) fn drive(slot: &mut Option<Self>, cx: &mut Cx<'_>, input: &mut Input) -> Result<(), Error> {
         let Some(creator) = slot else { return Ok(()) };
-        let result = creator.advance(cx, input);
-        if result != Ok(false)
-            && let Some(creator) = slot.take()
-        {
-            creator.admin.close(cx);
-        }
-        result.map(drop)
+        let result = match creator.setup.drive(cx, input) {
+            None => return Ok(()),
+            Some(Ok(_)) => Ok(()),
+            Some(Err(error)) if error.is_retriable() => {
+                let event =
+                    Event::warn("cannot create a topic yet").with("topic", creator.topic.name.clone());
+                cx.observe(event.with("reason", error.to_string()));
+                return Ok(());
+            }
+            Some(Err(error)) => creator.fail(error),
+        };
+
+        slot.take().into_iter().for_each(|creator| creator.setup.close(cx));
+        result
     }
 
     pub(crate) fn next_deadline(slot: &Option<Self>) -> Option<Timestamp> {
-        slot.as_ref().and_then(|creator| earliest([creator.admin.next_deadline(), creator.describe_at]))
+        slot.as_ref()?.setup.next_deadline()
     }
 
-    fn advance(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Result<bool, Error> {
-        self.admin.drive(cx, input);
-        check_authentication(&mut self.admin)?;
-        if self.describe_at.take_if(|at| *at <= cx.now.monotonic).is_some() {
-            self.call(cx, AdminCall::DescribeTopics(Some(vec![self.topic.name.clone()])));
-        }
-        let Some(AdminOutcome::Done(_, result)) = self.admin.outcome() else { return Ok(false) };
-        match result {
-            Ok(AdminReply::Topics(mut topics)) => {
-                let described = topics.pop_first().map(|(_, topic)| topic.map(drop));
-                self.on_described(cx, described)
-            }
-            Ok(AdminReply::TopicsCreated(mut topics)) => match topics.pop_first() {
-                Some((_, Err(error))) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-                    self.on_error(cx, &error)
-                }
-                _ => Ok(true),
-            },
-            Ok(AdminReply::Configs(configs)) => {
-                self.check_compaction(configs.into_values().flatten().flatten())
-            }
-            Ok(_) => Ok(true),
-            Err(error @ AdminError::TimedOut(_)) => Ok(self.retry(cx, &error)),
-            Err(error) => Err(self.failure(&error)),
-        }
+    fn start(cx: &mut Cx<'_>, endpoint: &Endpoint, client_id: &str, spec: TopicSpec) -> Result<Self, Error> {
+        let (access, topic) = (endpoint.access(cx, client_id)?, spec.topic.clone());
+        Ok(Self { setup: TopicSetup::new(cx, &access, endpoint.admin_timeout_ms()?, vec![spec]), topic })
     }
 
-    fn on_described(&mut self, cx: &mut Cx<'_>, result: Option<Result<(), ApiError>>) -> Result<bool, Error> {
-        let call = match result {
-            Some(Ok(())) if self.requires_compaction => {
-                let name = self.topic.name.clone();
-                AdminCall::DescribeConfigs(vec![ConfigResource { kind: ConfigResourceType::Topic, name }])
-            }
-            Some(Ok(())) => return Ok(true),
-            Some(Err(error)) if error.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
-                return self.on_error(cx, &error);
-            }
-            _ => AdminCall::CreateTopics(vec![self.topic.clone()], false),
-        };
-        self.call(cx, call);
-        Ok(false)
-    }
-
-    /// As in Kafka, a policy that the client may not describe passes.
-    fn check_compaction(&self, mut entries: impl Iterator<Item = ConfigEntry>) -> Result<bool, Error> {
-        match entries.find(|entry| &*entry.name == "cleanup.policy").and_then(|entry| entry.value) {
-            Some(policy) if &*policy != "compact" => Err(Error::config(format!(
-                "The offsets topic {} has cleanup.policy={policy}, which would lose offsets. Set it to compact.",
-                self.topic.name
-            ))),
-            _ => Ok(true),
-        }
-    }
-
-    fn on_error(&mut self, cx: &mut Cx<'_>, error: &ApiError) -> Result<bool, Error> {
-        if ErrorClass::of(error.code).is_retriable() {
-            Ok(self.retry(cx, error))
-        } else {
-            Err(self.failure(error))
-        }
-    }
-
-    fn retry(&mut self, cx: &mut Cx<'_>, reason: &dyn std::fmt::Display) -> bool {
-        let event = Event::warn("cannot create a topic yet").with("topic", self.topic.name.clone());
-        cx.observe(event.with("reason", reason.to_string()));
-        self.describe_at = Some(cx.now.monotonic.after_ms(RETRY_MS));
-        false
-    }
-
-    fn failure(&self, reason: &dyn std::fmt::Display) -> Error {
+    fn fail(&self, error: SetupError) -> Result<(), Error> {
         let NewTopic { name, partitions, replication_factor, .. } = &self.topic;
-        Error::new(format!(
+        let reason = match error {
+            SetupError::Authentication(refusal) => return check_refusal(Some(refusal)),
+            SetupError::NotCompacted(_, policy) => {
+                return Err(Error::config(format!(
+                    "The offsets topic {name} has cleanup.policy={policy}, which would lose offsets. Set it to compact."
+                )));
+            }
+            SetupError::Refused(_, _, error) => error.to_string(),
+            error => error.to_string(),
+        };
+        Err(Error::new(format!(
             "Cannot create the topic {name} with {partitions} partitions and replication factor {replication_factor}: {reason}"
-        ))
-    }
-
-    fn call(&mut self, cx: &mut Cx<'_>, call: AdminCall) {
-        let id = CallId(cx.rng.bits());
-        self.admin.command(cx, AdminCommand::Call(id, call));
+        )))
     }
 }

@@ -1,16 +1,13 @@
 //! Reads the offsets of one connector from its stores.
 
-use klamm_client::ErrorClass;
-use klamm_client::consumer::{ConsumerError, Isolation};
-use klamm_client::reader::{ReaderConfig, ReaderOutcome, TopicReader};
+use klamm_client::consumer::Isolation;
 use klamm_connect_api::offset_file::{Entries, OffsetFileCall};
 use klamm_connect_api::{Cx, Error, Input, Payload};
-use klamm_service::{CallId, Client, Timestamp, earliest};
-use klamm_wire::ErrorCode;
+use klamm_service::state_topic::{StateEvent, StateRecord, StateTopic};
+use klamm_service::{CallId, Timestamp, earliest};
 
-use super::barrier::Barrier;
 use super::{Store, Stored, Stores, TopicStore, key_prefix};
-use crate::clients::check_authentication;
+use crate::clients::check_refusal;
 use crate::flaw::Flaw;
 use crate::job::{AT_ONCE, RECORDS_PER_TURN};
 use crate::topics::TopicCreator;
@@ -26,7 +23,6 @@ pub(crate) struct Loader {
     creator: Option<TopicCreator>,
     /// Whether a stale end of a topic has to be ruled out.
     is_exact: bool,
-    barrier: Option<Barrier>,
     stored: Stored,
     flaw: Option<Flaw>,
 }
@@ -34,7 +30,7 @@ pub(crate) struct Loader {
 #[derive(Clone, Debug)]
 enum Reading {
     File(CallId),
-    Topic(Box<Client<TopicReader>>, Box<TopicStore>),
+    Topic(Box<StateTopic>, Box<TopicStore>),
 }
 
 impl Loader {
@@ -46,13 +42,15 @@ impl Loader {
             reading: None,
             creator: None,
             is_exact: false,
-            barrier: None,
             stored: Stored::default(),
             flaw,
         }
     }
 
-    /// Makes it write to each topic, so that the result has every commit before this call.
+    /// Makes it write a barrier to each topic, so that the result has every commit before this call.
+    ///
+    /// A task that trusted a stale end would miss the last commit of its predecessor, and write records twice. The barrier is a
+    /// tombstone for `["CONNECTOR",null]`, which Kafka's workers ignore too.
     pub(crate) fn exact(self, is_exact: bool) -> Self {
         Self { is_exact, ..self }
     }
@@ -60,14 +58,10 @@ impl Loader {
     /// Gives the result once, when all stores are read. Its clients are closed by then.
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) -> Result<Option<Stored>, Error> {
         TopicCreator::drive(&mut self.creator, cx, input)?;
-        if let Some(barrier) = &mut self.barrier {
-            barrier.drive(cx, input)?;
-        }
         if self.read(cx, input)?
             && let Some(Reading::Topic(reader, _)) = self.reading.take()
         {
             reader.close(cx);
-            self.barrier.take().into_iter().for_each(|barrier| barrier.close(cx));
         }
         if self.reading.is_some() || self.creator.is_some() {
             return Ok(None);
@@ -84,24 +78,30 @@ impl Loader {
             Some(Reading::File(_)) => None,
             None => self.creator.is_none().then_some(AT_ONCE),
         };
-        let barrier = self.barrier.as_ref().and_then(Barrier::next_deadline);
-        earliest([reader, barrier, TopicCreator::next_deadline(&self.creator)])
+        earliest([reader, TopicCreator::next_deadline(&self.creator)])
     }
 
     fn open(&mut self, cx: &mut Cx<'_>, store: Store) -> Result<(), Error> {
         self.reading = Some(match store {
             Store::File(path) => Reading::File(cx.call(Payload::new(OffsetFileCall::Read(path)))),
             Store::Topic(store) => {
-                let cluster = store.consumer.cluster_config(cx, &self.client_id)?;
-                let mut config = ReaderConfig::new(cluster, store.topic.name.clone());
-                config.max_records = RECORDS_PER_TURN;
-                if Flaw::ReadsAbortedOffsets.is_on(self.flaw) {
-                    config.isolation = Isolation::ReadUncommitted;
+                let access = store.consumer.access(cx, &self.client_id)?;
+                let mut topic = StateTopic::open_with(cx, &access, store.topic.name.clone(), |config| {
+                    config.max_records = RECORDS_PER_TURN;
+                    if Flaw::ReadsAbortedOffsets.is_on(self.flaw) {
+                        config.isolation = Isolation::ReadUncommitted;
+                    }
+                });
+                if self.is_exact {
+                    let mut writer = store.producer.writer(cx, &self.client_id)?;
+                    let key = Some([&self.prefix[..], b"null]"].concat().into());
+                    writer.barrier = Some(StateRecord { key, ..StateRecord::default() });
+                    topic.enable_writes(writer);
                 }
                 if store.is_own {
                     self.creator = Some(creator(cx, &store, &self.client_id)?);
                 }
-                Reading::Topic(Box::new(store.consumer.open(cx, |rng| TopicReader::new(config, rng))), store)
+                Reading::Topic(Box::new(topic), store)
             }
         });
         Ok(())
@@ -124,12 +124,12 @@ impl Loader {
             _ => return Ok(false),
         };
         reader.drive(cx, input);
-        check_authentication(reader)?;
+        check_refusal(reader.take_refusal())?;
         let name = &store.topic.name;
         let failure = |reason: String| Error::new(format!("Cannot read the offsets topic {name}: {reason}"));
-        while let Some(outcome) = reader.outcome() {
-            match outcome {
-                ReaderOutcome::Records(records) => {
+        while let Some(event) = reader.event(cx) {
+            match event {
+                StateEvent::Records(records) => {
                     for record in records {
                         let Some(key) = record.key.filter(|key| key.starts_with(&self.prefix)) else {
                             continue;
@@ -137,29 +137,27 @@ impl Loader {
                         self.stored.apply(&key, record.value.as_deref(), (rank, record.timestamp_ms));
                     }
                 }
-                ReaderOutcome::Loaded if self.is_exact => {
-                    self.barrier = Some(Barrier::new(cx, store, &self.client_id, &self.prefix)?);
-                }
-                ReaderOutcome::Loaded => return Ok(true),
-                ReaderOutcome::Reset => return Err(failure("it was deleted and created again".into())),
-                ReaderOutcome::Unavailable(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
-                    if self.creator.is_none() =>
-                {
+                StateEvent::Loaded if self.is_exact => reader.claim(cx),
+                StateEvent::Loaded | StateEvent::ReadBack => return Ok(true),
+                StateEvent::Replaced => return Err(failure("it was deleted and created again".into())),
+                StateEvent::Unreadable(error) if error.is_missing() && self.creator.is_none() => {
                     self.creator = Some(creator(cx, store, &self.client_id)?);
                 }
-                ReaderOutcome::Unavailable(code)
-                | ReaderOutcome::Error(ConsumerError::Partition(_, code))
-                    if ErrorClass::of(code).is_retriable() => {}
-                ReaderOutcome::Unavailable(code) => return Err(failure(code.to_string())),
-                ReaderOutcome::Error(error) => return Err(failure(error.to_string())),
-                _ => {}
+                StateEvent::Unreadable(error) if error.is_retriable() => {}
+                StateEvent::Unreadable(error) => return Err(failure(error.to_string())),
+                StateEvent::WriteFailed(failure) => {
+                    return Err(Error::new(format!(
+                        "Cannot write to the offsets topic {name}: {}",
+                        failure.error
+                    )));
+                }
+                StateEvent::Advanced | StateEvent::Committed(_) => {}
             }
         }
-        Ok(self.barrier.as_ref().is_some_and(|barrier| barrier.is_passed_by(reader.machine())))
+        Ok(false)
     }
 }
 
 fn creator(cx: &mut Cx<'_>, store: &TopicStore, client_id: &str) -> Result<TopicCreator, Error> {
-    TopicCreator::new(cx, &store.admin, client_id, store.topic.clone())
-        .map(TopicCreator::requiring_compaction)
+    TopicCreator::compacted(cx, &store.admin, client_id, store.topic.clone())
 }

@@ -1,6 +1,5 @@
 //! Source offsets: where they are stored, and their format.
 
-mod barrier;
 mod loader;
 mod writer;
 

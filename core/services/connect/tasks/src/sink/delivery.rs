@@ -194,7 +194,7 @@ impl Delivery {
                         .map(|record| into.push(SinkRecord::new(record, topic.clone(), *partition, offset)))
                         .is_some()
                 }
-                Err(failure) if !self.errors.retries(cx.now.monotonic, &failure.error) => {
+                Err(failure) if !self.errors.retries(cx.now.monotonic, cx.rng, &failure.error) => {
                     self.give_up(
                         cx,
                         &consumed.partition,

@@ -160,7 +160,9 @@ impl Output {
             let fate = match self.attempt(cx, outbox, &source.record)? {
                 Attempt::Sent if Flaw::CommitsUnacknowledged.is_on(self.flaw) => Fate::Skipped,
                 Attempt::Sent => Fate::InFlight,
-                Attempt::Failed(problem) if !self.errors.retries(cx.now.monotonic, &problem.error) => {
+                Attempt::Failed(problem)
+                    if !self.errors.retries(cx.now.monotonic, cx.rng, &problem.error) =>
+                {
                     self.errors.give_up(cx, &problem, || describe(&source.partition, &source.offset))?;
                     Fate::Skipped
                 }
