@@ -103,6 +103,10 @@ mod event;
 mod exchange;
 mod isolation;
 mod metrics;
+#[doc(hidden)]
+pub mod routes;
+#[doc(hidden)]
+pub mod state_topic;
 mod store;
 
 use std::fmt::Debug;
@@ -116,6 +120,8 @@ pub use klamm_common::security::Principal;
 pub use klamm_common::time::{Now, Timestamp};
 pub use klamm_wire::{Secret, Str};
 
+#[doc(hidden)]
+pub use client::MissingCoordinator;
 pub use client::{Client, ClientSpec, DEFAULT_CLUSTER, Identity, UnknownCluster};
 pub use collector::{Collected, Collector};
 pub use cx::{Cx, Environment, Instance};
