@@ -4,6 +4,9 @@ use std::fmt;
 
 use klamm_common::rng::Rng;
 
+/// The longest message. One may quote an argument, and must fit into the processing log.
+const MESSAGE_BYTES_MAX: usize = 2_000;
+
 /// The surroundings of an evaluation.
 pub trait Context {
     /// The wall clock, in milliseconds since 1970.
@@ -54,7 +57,14 @@ pub struct EvalError(Box<str>);
 impl EvalError {
     /// An error with a message for the processing log.
     pub fn new(message: impl Into<String>) -> Self {
-        Self(message.into().into())
+        let message = message.into();
+        if message.len() <= MESSAGE_BYTES_MAX {
+            return Self(message.into());
+        }
+        // The reason often follows the argument.
+        let start = &message[..message.floor_char_boundary(MESSAGE_BYTES_MAX / 2)];
+        let end = &message[message.ceil_char_boundary(message.len() - MESSAGE_BYTES_MAX / 4)..];
+        Self(format!("{start}...{end}").into())
     }
 
     /// The message.

@@ -8,6 +8,7 @@
 
 #![forbid(unsafe_code)]
 
+mod budget;
 mod compile;
 mod context;
 mod eval;
@@ -16,6 +17,8 @@ mod function;
 mod tests;
 mod value;
 
+#[doc(hidden)]
+pub use budget::{Budget, Size};
 pub use compile::{Columns, Compiler, Scope, Slot};
 pub use context::{Context, EvalError, FixedContext};
 pub use eval::{Compiled, CompiledAggregate, CompiledTableFunction};

@@ -7,7 +7,8 @@ use klamm_sql_syntax::{Expr, ExprKind, SqlError, SqlType};
 
 use super::checker::{Checker, Typed};
 use super::scope::{Columns, Scope};
-use crate::context::{Context, FixedContext};
+use crate::budget::Budget;
+use crate::context::{Context, EvalError, FixedContext};
 use crate::eval::{Compiled, CompiledAggregate, CompiledTableFunction, Node};
 use crate::function::{Bind, Binder, Registry, Settings};
 use crate::value::Rules;
@@ -43,11 +44,27 @@ impl<'a> Compiler<'a> {
     ///
     /// Numbers widen, decimals must fit without rounding, strings convert to time types, and structs may omit fields.
     pub fn constant(&self, expr: &Expr, ty: &SqlType, cx: &mut dyn Context) -> Result<Value, SqlError> {
+        self.constant_within(expr, ty, &Budget::default(), cx)
+    }
+
+    /// [`Self::constant`] with the budget of a statement.
+    #[doc(hidden)]
+    pub fn constant_within(
+        &self,
+        expr: &Expr,
+        ty: &SqlType,
+        budget: &Budget,
+        cx: &mut dyn Context,
+    ) -> Result<Value, SqlError> {
         let typed = self.checker(&Columns::default()).check(expr)?;
         let typed = typed.convert(ty, Rules::Assign).map_err(|error| error.or_at(expr.span))?;
         let mut own = FixedContext::new(cx.now_ms(), cx.random_bits());
-        let value = compiled(typed).eval(&[], &mut own);
-        own.errors.first().map_or(Ok(value), |error| Err(SqlError::at(expr.span, error.message())))
+        let value = compiled(typed).try_eval_within(&[], budget, &mut own);
+        // A budget with too many errors reports no more, so a part may have failed unseen.
+        let unseen =
+            budget.has_omitted_reports().then(|| EvalError::new("The statement has too many errors"));
+        let failure = own.errors.into_iter().next().or(unseen);
+        failure.map_or(value, Err).map_err(|error| SqlError::at(expr.span, error.message()))
     }
 
     /// Compiles a call of an aggregate function. The scope is that of the rows before grouping.

@@ -23,13 +23,16 @@ pub(super) fn with_args<T>(
     if nodes.len() > INLINE_ARGS {
         let values = nodes.iter().map(|node| node.eval(env, cx)).collect::<Result<Vec<_>, _>>()?;
         let values: Vec<_> = values.iter().map(Cow::as_ref).collect();
-        return call(Args::with_lambdas(&values, &lambdas), cx);
+        return call(Args::with_lambdas(&values, &lambdas).within(env.budget), cx);
     }
     let mut values: [_; INLINE_ARGS] = std::array::from_fn(|_| Cow::Borrowed(&NULL));
     for (value, node) in values.iter_mut().zip(nodes) {
         *value = node.eval(env, cx)?;
     }
-    call(Args::with_lambdas(&values.each_ref().map(Cow::as_ref)[..nodes.len()], &lambdas), cx)
+    call(
+        Args::with_lambdas(&values.each_ref().map(Cow::as_ref)[..nodes.len()], &lambdas).within(env.budget),
+        cx,
+    )
 }
 
 pub(super) fn call_scalar(
@@ -54,6 +57,6 @@ impl Lambda for Lambdas<'_> {
         let Some(Node::Lambda(body)) = self.nodes.get(index) else {
             return Err(EvalError::new("The argument is not a lambda"));
         };
-        body.eval(&self.env.with_params(params), cx).map(Cow::into_owned)
+        body.eval_owned(&self.env.with_params(params), cx)
     }
 }

@@ -1,6 +1,5 @@
 //! The results of compilation. Cloning them is cheap.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
@@ -8,8 +7,9 @@ use klamm_schema::Value;
 use klamm_sql_syntax::SqlType;
 
 use super::call::with_args;
-use super::env::{Env, Steps};
+use super::env::Env;
 use super::node::Node;
+use crate::budget::{Budget, Size};
 use crate::context::{Context, EvalError};
 use crate::function::{Aggregate, Args, TableFunction};
 
@@ -33,18 +33,41 @@ impl Compiled {
 
     /// The value for a row. A failure is reported to the context, and the value is NULL.
     pub fn eval(&self, row: &[Value], cx: &mut dyn Context) -> Value {
-        self.node.eval_or_null(&Env::new(row, &Steps::default()), cx).into_owned()
+        self.eval_within(row, &Budget::default(), cx)
     }
 
     /// The value for a row, or the failure. Failures that make only a part NULL are still reported to the context.
     pub fn try_eval(&self, row: &[Value], cx: &mut dyn Context) -> Result<Value, EvalError> {
-        self.node.eval(&Env::new(row, &Steps::default()), cx).map(Cow::into_owned)
+        self.try_eval_within(row, &Budget::default(), cx)
     }
 
     /// Whether a predicate is true for a row. A failure is reported to the context, and counts as false.
     pub fn test(&self, row: &[Value], cx: &mut dyn Context) -> bool {
-        let truth = self.node.truth(&Env::new(row, &Steps::default()), cx);
-        truth.map_err(|error| cx.report(error)) == Ok(Some(true))
+        self.test_within(row, &Budget::default(), cx)
+    }
+
+    /// [`Self::eval`] with the budget of a record.
+    #[doc(hidden)]
+    pub fn eval_within(&self, row: &[Value], budget: &Budget, cx: &mut dyn Context) -> Value {
+        self.node.eval_owned_or_null(&Env::new(row, budget), cx)
+    }
+
+    /// [`Self::try_eval`] with the budget of a record.
+    #[doc(hidden)]
+    pub fn try_eval_within(
+        &self,
+        row: &[Value],
+        budget: &Budget,
+        cx: &mut dyn Context,
+    ) -> Result<Value, EvalError> {
+        self.node.eval_owned(&Env::new(row, budget), cx)
+    }
+
+    /// [`Self::test`] with the budget of a record.
+    #[doc(hidden)]
+    pub fn test_within(&self, row: &[Value], budget: &Budget, cx: &mut dyn Context) -> bool {
+        let truth = self.node.truth(&Env::new(row, budget), cx);
+        truth.map_err(|error| budget.report(cx, error)) == Ok(Some(true))
     }
 }
 
@@ -74,12 +97,14 @@ impl CompiledAggregate {
 
     /// Adds a row.
     pub fn add(&self, state: &mut Value, row: &[Value], cx: &mut dyn Context) -> Result<(), EvalError> {
-        with_args(&self.args, &Env::new(row, &Steps::default()), cx, |args, _| self.function.add(state, args))
+        with_args(&self.args, &Env::new(row, &Budget::default()), cx, |args, _| {
+            self.function.add(state, args)
+        })
     }
 
     /// Removes a row that was added before.
     pub fn undo(&self, state: &mut Value, row: &[Value], cx: &mut dyn Context) -> Result<(), EvalError> {
-        with_args(&self.args, &Env::new(row, &Steps::default()), cx, |args, _| {
+        with_args(&self.args, &Env::new(row, &Budget::default()), cx, |args, _| {
             self.function.undo(state, args)
         })
     }
@@ -111,10 +136,22 @@ impl CompiledTableFunction {
 
     /// The values for a row. A failure is reported to the context, and there are none.
     pub fn eval(&self, row: &[Value], cx: &mut dyn Context) -> Vec<Value> {
+        self.eval_within(row, &Budget::default(), cx)
+    }
+
+    /// [`Self::eval`] with the budget of a record.
+    #[doc(hidden)]
+    pub fn eval_within(&self, row: &[Value], budget: &Budget, cx: &mut dyn Context) -> Vec<Value> {
         let call = |args: Args<'_>, cx: &mut dyn Context| self.function.call(args, cx);
-        with_args(&self.args, &Env::new(row, &Steps::default()), cx, call)
-            .map_err(|error| cx.report(error))
-            .unwrap_or_default()
+        let before = budget.held_bytes();
+        let values = with_args(&self.args, &Env::new(row, budget), cx, call);
+        budget.release_to(before);
+
+        let counted = values.and_then(|values| {
+            let size = Size::of_all(&values);
+            budget.charge(size.steps).and_then(|()| budget.hold(size.bytes)).map(|()| values)
+        });
+        counted.map_err(|error| budget.report(cx, error)).unwrap_or_default()
     }
 }
 

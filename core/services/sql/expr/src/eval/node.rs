@@ -8,6 +8,7 @@ use klamm_sql_syntax::{ArithmeticOp, CompareOp, LogicalOp};
 
 use super::call::{call_scalar, with_args};
 use super::env::{Env, NULL};
+use crate::budget::Size;
 use crate::context::{Context, EvalError};
 use crate::function::Scalar;
 use crate::value::arithmetic::{self, null_operand};
@@ -88,9 +89,33 @@ impl Node {
 
     #[inline]
     pub(super) fn eval<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Evaluated<'a> {
-        let value = self.eval_uncharged(env, cx)?;
-        if env.is_in_lambda() {
-            env.charge(&value)?;
+        self.eval_counted(env, cx, false)
+    }
+
+    /// The value as a part of a result. Its memory stays counted.
+    #[inline]
+    pub(super) fn eval_owned(&self, env: &Env<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+        self.eval_counted(env, cx, true).map(Cow::into_owned)
+    }
+
+    /// Likewise, but a failure is reported, and the value is NULL.
+    pub(super) fn eval_owned_or_null(&self, env: &Env<'_>, cx: &mut dyn Context) -> Value {
+        self.eval_owned(env, cx).map_err(|error| env.budget.report(cx, error)).unwrap_or_default()
+    }
+
+    #[inline]
+    fn eval_counted<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context, is_copied: bool) -> Evaluated<'a> {
+        env.budget.charge(0)?;
+        let before = env.budget.held_bytes();
+        let value = self.eval_uncharged(env, cx);
+        // The operands are gone.
+        env.budget.release_to(before);
+
+        let value = value?;
+        let size = Size::of(&value);
+        env.budget.charge(size.steps)?;
+        if is_copied || matches!(value, Cow::Owned(_)) {
+            env.budget.hold(size.bytes)?;
         }
         Ok(value)
     }
@@ -114,17 +139,13 @@ impl Node {
         }
     }
 
-    pub(super) fn eval_or_null<'a>(&'a self, env: &Env<'a>, cx: &mut dyn Context) -> Cow<'a, Value> {
-        self.eval(env, cx).unwrap_or_else(|error| {
-            cx.report(error);
-            Cow::Borrowed(&NULL)
-        })
-    }
-
     /// The value of a boolean expression, if it is not NULL.
     pub(super) fn truth(&self, env: &Env<'_>, cx: &mut dyn Context) -> Result<Option<bool>, EvalError> {
         if let Self::Condition(condition) = self {
-            return condition.holds(env, cx).map(Some);
+            let before = env.budget.held_bytes();
+            let truth = condition.holds(env, cx);
+            env.budget.release_to(before);
+            return truth.map(Some);
         }
         Ok(if let Value::Boolean(value) = *self.eval(env, cx)? { Some(value) } else { None })
     }
@@ -139,10 +160,12 @@ impl Node {
             Self::Element(operands) => return subscript(operands, Self::eval_part_of, element, env, cx),
             Self::Entry(operands) => return subscript(operands, Self::eval, entry, env, cx),
             Self::Case { branches, default } => return case(branches, default, env, cx),
-            Self::OrNull(operand) => return Ok(operand.eval_or_null(env, cx)),
+            Self::OrNull(operand) => {
+                return operand.eval(env, cx).or_else(|error| confine(error, env, cx).map(Cow::Owned));
+            }
             Self::Negate(operand) => operand.eval(env, cx).and_then(|value| arithmetic::negate(&value)),
             Self::Convert(operand, conversion) => {
-                operand.eval(env, cx).and_then(|value| conversion.apply(&value))
+                operand.eval(env, cx).and_then(|value| conversion.apply_within(&value, env.budget))
             }
             Self::Arithmetic { op, operands, scale } => {
                 with_pair(&operands[0], &operands[1], env, cx, |left, right| {
@@ -150,9 +173,9 @@ impl Node {
                 })
             }
             Self::Condition(condition) => condition.holds(env, cx).map(Value::Boolean),
-            Self::Array(elements) => Ok(Value::Array(values(elements, env, cx))),
-            Self::Struct(fields) => Ok(Value::Struct(values(fields, env, cx))),
-            Self::Map(entries) => Ok(map(entries, env, cx)),
+            Self::Array(elements) => values(elements, env, cx).map(Value::Array),
+            Self::Struct(fields) => values(fields, env, cx).map(Value::Struct),
+            Self::Map(entries) => map(entries, env, cx),
             Self::Call { function, args, accepts_nulls } => {
                 with_args(args, env, cx, |args, cx| call_scalar(&**function, args, *accepts_nulls, cx))
             }
@@ -176,12 +199,15 @@ impl Condition {
             Self::IsNull(operand) => operand.eval(env, cx).map(|value| value.is_null()),
             Self::Between { operand, low, high } => between(operand, low, high, env, cx),
             Self::In { operand, constants, others } => is_in(operand, constants, others, env, cx),
-            Self::Like(operand, pattern) => {
-                operand.eval(env, cx).and_then(|text| pattern.matches(like_operand(&text)?))
-            }
+            Self::Like(operand, pattern) => operand
+                .eval(env, cx)
+                .and_then(|text| pattern.matches_within(like_operand(&text)?, env.budget)),
             Self::LikeComputed { operand, pattern, escape } => {
                 with_pair(operand, pattern, env, cx, |text, pattern| {
-                    Pattern::new(like_operand(pattern)?, *escape).matches(like_operand(text)?)
+                    let pattern = like_operand(pattern)?;
+                    env.budget.hold(Pattern::bytes_for(pattern))?;
+                    env.budget.charge(pattern.len())?;
+                    Pattern::new(pattern, *escape).matches_within(like_operand(text)?, env.budget)
                 })
             }
         }
@@ -231,8 +257,10 @@ fn is_in(
 ) -> Result<bool, EvalError> {
     let value = operand.eval(env, cx)?;
     let mut is_found = constants.binary_search_by(|constant| compare(constant, &value)).is_ok();
+    let before = env.budget.held_bytes();
     for other in others {
         is_found |= equals(&*other.eval(env, cx)?, &value);
+        env.budget.release_to(before);
     }
     Ok(is_found && !value.is_null())
 }
@@ -255,14 +283,31 @@ fn case<'a>(
     default.eval(env, cx)
 }
 
-/// The elements of a constructor. One that fails is NULL.
-fn values(nodes: &[Node], env: &Env<'_>, cx: &mut dyn Context) -> Vec<Value> {
-    nodes.iter().map(|node| node.eval_or_null(env, cx).into_owned()).collect()
+/// Reports the failure of a part, which becomes NULL. Without steps, the whole expression fails instead.
+fn confine(error: EvalError, env: &Env<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    if env.budget.is_spent() {
+        return Err(error);
+    }
+    env.budget.report(cx, error);
+    Ok(Value::Null)
 }
 
-fn map(entries: &[(Node, Node)], env: &Env<'_>, cx: &mut dyn Context) -> Value {
-    let mut value = |node: &Node| node.eval_or_null(env, cx).into_owned();
-    Value::Map(distinct_keys(entries.iter().map(|entry| (value(&entry.0), value(&entry.1))).collect()))
+/// An element of a constructor.
+fn value(node: &Node, env: &Env<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    node.eval_owned(env, cx).or_else(|error| confine(error, env, cx))
+}
+
+fn values(nodes: &[Node], env: &Env<'_>, cx: &mut dyn Context) -> Result<Vec<Value>, EvalError> {
+    let mut values = Vec::with_capacity(nodes.len());
+    for node in nodes {
+        values.push(value(node, env, cx)?);
+    }
+    Ok(values)
+}
+
+fn map(entries: &[(Node, Node)], env: &Env<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
+    let entries = entries.iter().map(|entry| Ok((value(&entry.0, env, cx)?, value(&entry.1, env, cx)?)));
+    Ok(Value::Map(distinct_keys(entries.collect::<Result<_, EvalError>>()?)))
 }
 
 fn subscript<'a>(

@@ -6,6 +6,7 @@ use std::ops::Index;
 use klamm_schema::Value;
 use klamm_sql_syntax::SqlType;
 
+use crate::budget::{Budget, Size};
 use crate::context::{Context, EvalError};
 
 /// The settings of a query by name, such as `ksql.functions.collect_list.limit`.
@@ -46,6 +47,7 @@ impl Call<'_> {
 pub struct Args<'a> {
     values: &'a [&'a Value],
     lambdas: Option<&'a dyn Lambda>,
+    budget: Option<&'a Budget>,
 }
 
 /// Evaluates the lambdas among the arguments of a call.
@@ -57,12 +59,30 @@ pub trait Lambda {
 impl<'a> Args<'a> {
     /// Arguments without lambdas.
     pub fn new(values: &'a [&'a Value]) -> Self {
-        Self { values, lambdas: None }
+        Self { values, lambdas: None, budget: None }
     }
 
     /// Arguments of which some are lambdas.
     pub fn with_lambdas(values: &'a [&'a Value], lambdas: &'a dyn Lambda) -> Self {
-        Self { values, lambdas: Some(lambdas) }
+        Self { values, lambdas: Some(lambdas), budget: None }
+    }
+
+    pub(crate) fn within(self, budget: &'a Budget) -> Self {
+        Self { budget: Some(budget), ..self }
+    }
+
+    /// Counts work beyond reading the arguments and building the result once.
+    #[doc(hidden)]
+    pub fn charge(&self, steps: usize) -> Result<(), EvalError> {
+        self.budget.map_or(Ok(()), |budget| budget.charge(steps))
+    }
+
+    /// Drops a result of [`Args::apply`], whose memory then no longer counts.
+    #[doc(hidden)]
+    pub fn release(&self, result: Value) {
+        if let Some(budget) = self.budget {
+            budget.release_to(budget.held_bytes().saturating_sub(Size::of(&result).bytes));
+        }
     }
 
     /// All values.

@@ -12,8 +12,9 @@ use klamm_sql_syntax::{Literal, SqlType, StructField};
 use super::arithmetic::width;
 use super::decimal::{as_decimal, fit_decimal, round_decimal};
 use super::order::distinct_keys;
-use super::text::to_text;
+use super::text::{name_bytes, to_text};
 use super::time::{DAY_MS, parse_date, parse_time, parse_timestamp};
+use crate::budget::Budget;
 use crate::context::EvalError;
 
 /// `CAST(value AS to)` for a value of type `from`.
@@ -135,20 +136,41 @@ impl Conversion {
     }
 
     pub(crate) fn apply(&self, value: &Value) -> Result<Value, EvalError> {
+        self.apply_within(value, &Budget::default())
+    }
+
+    /// It counts what the types add to each element: fields, their names, and digits.
+    pub(crate) fn apply_within(&self, value: &Value, budget: &Budget) -> Result<Value, EvalError> {
+        let added_bytes = match self {
+            _ if value.is_null() => 0,
+            Self::Struct(plan) => plan.len() * size_of::<Value>(),
+            Self::ToString(ty) => name_bytes(value, ty),
+            Self::ToDecimal { scale, .. } => *scale as usize,
+            _ => 0,
+        };
+        budget.charge(added_bytes / Budget::STEP_BYTES)?;
+        budget.hold(added_bytes)?;
+
         Ok(match (self, value) {
             (Self::Same, _) | (_, Value::Null) => value.clone(),
             (Self::Array(conversion), Value::Array(elements)) => Value::Array(
-                elements.iter().map(|element| conversion.apply(element)).collect::<Result<_, _>>()?,
+                elements
+                    .iter()
+                    .map(|element| conversion.apply_within(element, budget))
+                    .collect::<Result<_, _>>()?,
             ),
             (Self::Map(parts), Value::Map(entries)) => {
-                let entries =
-                    entries.iter().map(|(key, value)| Ok((parts.0.apply(key)?, parts.1.apply(value)?)));
+                let entries = entries.iter().map(|(key, value)| {
+                    Ok((parts.0.apply_within(key, budget)?, parts.1.apply_within(value, budget)?))
+                });
                 let entries = entries.collect::<Result<_, _>>()?;
                 Value::Map(if parts.0 == Self::Same { entries } else { distinct_keys(entries) })
             }
             (Self::Struct(plan), Value::Struct(values)) => {
                 let fields = plan.iter().map(|source| match source {
-                    Some((index, conversion)) => conversion.apply(values.get(*index).unwrap_or(&Value::Null)),
+                    Some((index, conversion)) => {
+                        conversion.apply_within(values.get(*index).unwrap_or(&Value::Null), budget)
+                    }
                     None => Ok(Value::Null),
                 });
                 Value::Struct(fields.collect::<Result<_, _>>()?)

@@ -1,5 +1,6 @@
 //! The patterns of LIKE.
 
+use crate::budget::Budget;
 use crate::context::EvalError;
 
 /// The bytes that failed attempts may compare in one match. Only parts with `_` between two `%` can need many.
@@ -33,16 +34,31 @@ impl Pattern {
         Self(parts)
     }
 
+    /// The memory that a pattern needs at most.
+    pub(crate) fn bytes_for(pattern: &str) -> usize {
+        pattern.len() + pattern.matches(['%', '_']).count() * 2 * size_of::<Part>()
+    }
+
+    #[cfg(test)]
     pub(crate) fn matches(&self, text: &str) -> Result<bool, EvalError> {
+        self.search(text, &mut 0)
+    }
+
+    pub(crate) fn matches_within(&self, text: &str, budget: &Budget) -> Result<bool, EvalError> {
+        let mut steps = 0;
+        let is_match = self.search(text, &mut steps);
+        budget.charge(steps + self.0.len()).and(is_match)
+    }
+
+    fn search(&self, text: &str, steps: &mut usize) -> Result<bool, EvalError> {
         let [first, middle @ .., last] = self.0.as_slice() else {
             return Ok(self.0.iter().all(|only| only.strip_prefix(text) == Some("")));
         };
         let Some(mut rest) = first.strip_prefix(text).and_then(|rest| last.strip_suffix(rest)) else {
             return Ok(false);
         };
-        let mut steps = 0;
         for part in middle {
-            match part.find(rest, &mut steps)? {
+            match part.find(rest, steps)? {
                 Some(after) => rest = after,
                 None => return Ok(false),
             }

@@ -26,6 +26,23 @@ pub fn double_text(number: f64) -> String {
     out.into_iter().map(char::from).collect()
 }
 
+/// The bytes of the field names in the text of a value.
+pub(super) fn name_bytes(value: &Value, ty: &SqlType) -> usize {
+    match (value, ty) {
+        (Value::Array(elements), SqlType::Array(ty)) => {
+            elements.iter().map(|element| name_bytes(element, ty)).sum()
+        }
+        (Value::Map(entries), SqlType::Map(key_type, value_type)) => {
+            entries.iter().map(|(key, value)| name_bytes(key, key_type) + name_bytes(value, value_type)).sum()
+        }
+        (Value::Struct(values), SqlType::Struct(fields)) => {
+            let present = values.iter().zip(fields.iter()).filter(|(value, _)| !value.is_null());
+            present.map(|(value, field)| field.name.len() + name_bytes(value, &field.ty)).sum()
+        }
+        _ => 0,
+    }
+}
+
 fn write(out: &mut String, value: &Value, ty: &SqlType) {
     match (value, ty) {
         (Value::Array(elements), SqlType::Array(ty)) => {
