@@ -14,6 +14,8 @@ mod codec;
 mod definition;
 mod error;
 pub mod framing;
+#[doc(hidden)]
+pub mod json;
 mod json_schema;
 mod json_text;
 pub mod limits;

@@ -68,7 +68,7 @@ impl Codec for JsonCodec {
 
     fn decode(&self, payload: &[u8]) -> Result<Value, DataError> {
         let models = self.models().map_err(|error| unusable(&error))?;
-        crate::plain::json::read::read(&models.reading, json_text::raw_record(payload)?.get())
+        crate::plain::json::read::read(&models.reading, payload)
     }
 
     fn encode(&self, schema: &Schema, value: &Value, out: &mut Vec<u8>) -> Result<(), DataError> {

@@ -216,7 +216,7 @@ impl<'g, 'a> Builder<'g, 'a> {
         }
         if let Some(text) = self.graph.annotation(id, "default").map(Json::to_string) {
             self.size += text.len() / 16;
-            if let Ok(value) = read::read(&schema, &text) {
+            if let Ok(value) = read::read(&schema, text.as_bytes()) {
                 schema = schema.with_default(value);
             }
         }

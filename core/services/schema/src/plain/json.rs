@@ -7,7 +7,6 @@ pub(crate) mod write;
 
 use crate::codec::Codec;
 use crate::error::{DataError, SchemaError};
-use crate::json_text;
 use crate::model::{Kind, Schema, Value};
 use write::{Missing, Writer};
 
@@ -45,7 +44,7 @@ impl Codec for Json {
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Value, DataError> {
-        read::read(&self.schema, json_text::raw_record(payload)?.get())
+        read::read(&self.schema, payload)
     }
 
     fn encode(&self, schema: &Schema, value: &Value, out: &mut Vec<u8>) -> Result<(), DataError> {

@@ -1,12 +1,13 @@
 //! Converts values between the schema of the columns and a registered one.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use klamm_schema::{DataError, Kind, Schema, Value};
 
 use crate::json::distinct;
 use crate::model::avro_field_name;
-use crate::scalar;
+use crate::{count_fields, scalar};
 
 /// Which of the two schemas is that of the columns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,25 +68,32 @@ impl Conversion {
     }
 
     pub(crate) fn apply(&self, value: Value) -> Result<Value, DataError> {
+        self.counted(value, &Cell::new(0))
+    }
+
+    /// `count` has the fields of the structs so far.
+    fn counted(&self, value: Value, count: &Cell<usize>) -> Result<Value, DataError> {
         match (self, value) {
             (Self::Keep, value) | (_, value @ Value::Null) => Ok(value),
             (Self::Scalar(kind), value) => convert(kind, value),
             (Self::Array(element), Value::Array(values)) => values
                 .into_iter()
-                .map(|value| element.apply(value))
+                .map(|value| element.counted(value, count))
                 .collect::<Result<_, _>>()
                 .map(Value::Array),
-            (Self::Map(pair), Value::Map(entries)) => map(pair, entries.into_iter()),
+            (Self::Map(pair), Value::Map(entries)) => map(pair, entries.into_iter(), count),
             (Self::Entries(pair), Value::Array(entries)) => {
                 let entries = entries.into_iter().filter_map(|entry| match entry {
                     Value::Struct(parts) => <[Value; 2]>::try_from(parts).ok().map(Into::into),
                     _ => None,
                 });
-                map(pair, entries)
+                map(pair, entries, count)
             }
             (Self::Struct(members), Value::Struct(mut values)) => {
-                let fields =
-                    members.iter().map(|it| it.apply(&mut values).map_err(|error| error.within(&it.name)));
+                count_fields(count, members.len())?;
+                let fields = members
+                    .iter()
+                    .map(|it| it.apply(&mut values, count).map_err(|error| error.within(&it.name)));
                 fields.collect::<Result<_, _>>().map(Value::Struct)
             }
             (Self::Mismatch(kind), value) => Err(mismatch(kind, &value)),
@@ -95,10 +103,10 @@ impl Conversion {
 }
 
 impl Member {
-    fn apply(&self, values: &mut [Value]) -> Result<Value, DataError> {
+    fn apply(&self, values: &mut [Value], count: &Cell<usize>) -> Result<Value, DataError> {
         match self.source.and_then(|position| values.get_mut(position)) {
-            Some(value) if self.is_last_use => self.conversion.apply(std::mem::take(value)),
-            Some(value) => self.conversion.apply(value.clone()),
+            Some(value) if self.is_last_use => self.conversion.counted(std::mem::take(value), count),
+            Some(value) => self.conversion.counted(value.clone(), count),
             None => Ok(self.default.clone()),
         }
     }
@@ -144,8 +152,9 @@ fn matches(columns: &Schema, registered: &Schema) -> Vec<Option<usize>> {
 fn map(
     (keys, values): &(Conversion, Conversion),
     entries: impl Iterator<Item = (Value, Value)>,
+    count: &Cell<usize>,
 ) -> Result<Value, DataError> {
-    let entries = entries.map(|(key, value)| Ok((keys.apply(key)?, values.apply(value)?)));
+    let entries = entries.map(|(key, value)| Ok((keys.counted(key, count)?, values.counted(value, count)?)));
     let entries: Vec<_> = entries.collect::<Result<_, DataError>>()?;
     let has_text_keys = entries.iter().all(|(key, _)| matches!(key, Value::String(_)));
     Ok(Value::Map(if has_text_keys { distinct(entries) } else { entries }))

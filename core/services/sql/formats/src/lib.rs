@@ -30,3 +30,16 @@ pub use layout::Layout;
 pub use options::FormatOptions;
 pub use print::Printer;
 pub use registry::{MemoryRegistry, Registered};
+
+/// The fields of all structs in one record. Absent ones take no bytes of the record, but do take memory.
+const FIELDS_MAX: usize = 3_000_000;
+
+/// Counts the fields of a struct before it is built.
+fn count_fields(count: &std::cell::Cell<usize>, fields: usize) -> Result<(), klamm_schema::DataError> {
+    count.set(count.get() + fields);
+    if count.get() > FIELDS_MAX {
+        let reason = format!("the structs of the record have more than the limit of {FIELDS_MAX} fields");
+        return Err(klamm_schema::DataError::new(reason));
+    }
+    Ok(())
+}

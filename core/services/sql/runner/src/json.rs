@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use klamm_schema::limits;
-use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
-use serde_json::value::RawValue;
+use klamm_schema::DataError;
+use klamm_schema::json::{Scanner, deeper};
 
 /// A JSON value. The last variants arise only from decoded records, whose types decide how they are compared.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -30,35 +29,39 @@ impl Json {
     /// Parses a file.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let text = without_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
-        Self::of(serde_json::from_str(&text).map_err(|error| error.to_string())?, 0)
+        let mut scanner = Scanner::new(&text);
+        let json = Self::read(&mut scanner, 0).and_then(|json| scanner.end().map(|()| json));
+        json.map_err(|error| locate(&error, &text, &scanner))
     }
 
     /// Parses the value at the start of a text, and returns the rest.
     pub(crate) fn parse_first(text: &str) -> Result<(Self, &str), String> {
-        let mut values = serde_json::Deserializer::from_str(text).into_iter();
-        let first = values.next().ok_or("expected a JSON value")?.map_err(|error| error.to_string())?;
-        Ok((Self::of(first, 0)?, text[values.byte_offset()..].trim_start()))
+        let mut scanner = Scanner::new(text);
+        let first = Self::read(&mut scanner, 0).map_err(|error| locate(&error, text, &scanner))?;
+        Ok((first, text[scanner.position()..].trim_start()))
     }
 
-    fn of(raw: &RawValue, depth: usize) -> Result<Self, String> {
-        if depth > limits::RECORD_DEPTH {
-            return Err(format!("the JSON is nested more than {} levels deep", limits::RECORD_DEPTH));
-        }
-        let (text, invalid) = (raw.get(), |error: serde_json::Error| error.to_string());
-        Ok(match text.as_bytes()[0] {
-            b'n' => Self::Null,
-            b't' | b'f' => Self::Boolean(text == "true"),
-            b'"' => Self::Text(serde_json::from_str(text).map_err(invalid)?),
+    fn read(scanner: &mut Scanner<'_>, depth: usize) -> Result<Self, DataError> {
+        Ok(match scanner.peek()? {
+            b'n' => scanner.word("null").map(|_| Self::Null)?,
+            b't' => scanner.word("true").map(|_| Self::Boolean(true))?,
+            b'f' => scanner.word("false").map(|_| Self::Boolean(false))?,
+            b'"' => Self::Text(scanner.string()?.into_owned()),
             b'[' => {
-                let elements: Vec<&RawValue> = serde_json::from_str(text).map_err(invalid)?;
-                Self::Array(elements.into_iter().map(|it| Self::of(it, depth + 1)).collect::<Result<_, _>>()?)
+                let mut elements = Vec::new();
+                scanner.elements(|scanner| {
+                    Self::read(scanner, deeper(depth)?).map(|json| elements.push(json))
+                })?;
+                Self::Array(elements)
             }
             b'{' => {
-                let Members(members) = serde_json::from_str(text).map_err(invalid)?;
-                let members = members.into_iter().map(|(name, it)| Ok((name, Self::of(it, depth + 1)?)));
-                Self::Object(members.collect::<Result<_, String>>()?)
+                let mut members = Vec::new();
+                scanner.members(|scanner, name| {
+                    Self::read(scanner, deeper(depth)?).map(|json| members.push((name.to_owned(), json)))
+                })?;
+                Self::Object(members)
             }
-            _ => Self::Number(text.to_owned()),
+            _ => Self::Number(scanner.number()?.text.to_owned()),
         })
     }
 
@@ -159,26 +162,9 @@ fn token_len(text: &str) -> usize {
     end.map_or(text.len(), |end| end + 1)
 }
 
-/// The members of an object, in order and with duplicates.
-struct Members<'a>(Vec<(String, &'a RawValue)>);
-
-impl<'de> Deserialize<'de> for Members<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Self(Vec::new()))
-    }
-}
-
-impl<'de> Visitor<'de> for Members<'de> {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut access: A) -> Result<Self, A::Error> {
-        while let Some(member) = access.next_entry()? {
-            self.0.push(member);
-        }
-        Ok(self)
-    }
+/// An error with the place at which the scanner has stopped.
+fn locate(error: &DataError, text: &str, scanner: &Scanner<'_>) -> String {
+    let lines = text.as_bytes()[..scanner.position()].split(|byte| *byte == b'\n');
+    let (line, column) = lines.fold((0, 0), |(count, _), line| (count + 1, line.len() + 1));
+    format!("{error}, at line {line} column {column}")
 }

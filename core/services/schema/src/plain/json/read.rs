@@ -1,53 +1,57 @@
 //! From JSON to the data model. Values stay text until their type is known, so a decimal keeps all its digits.
 
-use std::fmt;
+use std::borrow::Cow;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bigdecimal::num_bigint::BigInt;
 use bigdecimal::{BigDecimal, ToPrimitive};
-use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
-use serde_json::value::RawValue;
 
 use super::{is_member_name, is_one_of, kind_name};
 use crate::error::DataError;
+use crate::json::Raw;
 use crate::json_text::non_finite;
 use crate::model::{Kind, Schema, Value};
 
 /// The digits and the exponent of a decimal. Conversions take quadratic time in them.
 pub(super) const DECIMAL_DIGITS: u64 = 1_000;
 
-/// `text` is one valid JSON value without white space around it.
-pub(crate) fn read(schema: &Schema, text: &str) -> Result<Value, DataError> {
+pub(crate) fn read(schema: &Schema, payload: &[u8]) -> Result<Value, DataError> {
+    let text = str::from_utf8(payload).map_err(|_| DataError::new("invalid JSON: it is not UTF-8"))?;
+    read_raw(schema, Raw::parse(text)?)
+}
+
+fn read_raw(schema: &Schema, raw: Raw<'_>) -> Result<Value, DataError> {
+    let text = raw.text();
     let wrong = || mismatch(schema, text);
     match schema.kind() {
         _ if text == "null" && schema.is_optional() => Ok(Value::Null),
         _ if text == "null" => schema.default_value().cloned().ok_or_else(wrong),
-        Kind::Struct(_) if is_one_of(schema) => one_of(schema, text),
-        Kind::Struct(_) => structure(schema, &members(text).ok_or_else(wrong)?),
+        Kind::Struct(_) if is_one_of(schema) => one_of(schema, raw),
+        Kind::Struct(_) => structure(schema, &raw.members().ok_or_else(wrong)?),
         Kind::Array(element) => {
-            let items = items(text).ok_or_else(wrong)?.into_iter().enumerate();
+            let items = raw.items().ok_or_else(wrong)?.enumerate();
             let values =
-                items.map(|(index, item)| read(element, item.get()).map_err(|error| error.within(index)));
+                items.map(|(index, item)| read_raw(element, item).map_err(|error| error.within(index)));
             values.collect::<Result<_, _>>().map(Value::Array)
         }
         Kind::Map(keys, values) if is_member_name(keys) => {
-            let entries = members(text).ok_or_else(wrong)?.into_iter().map(|(key, value)| {
-                Ok((key.as_str().into(), read(values, value).map_err(|error| error.within(key))?))
+            let entries = raw.members().ok_or_else(wrong)?.into_iter().map(|(key, value)| {
+                Ok(((*key).into(), read_raw(values, value).map_err(|error| error.within(key))?))
             });
             entries.collect::<Result<_, _>>().map(Value::Map)
         }
         Kind::Map(keys, values) => {
-            let items = items(text).ok_or_else(wrong)?.into_iter().enumerate();
+            let items = raw.items().ok_or_else(wrong)?.enumerate();
             let entries =
-                items.map(|(index, it)| entry(keys, values, it.get()).map_err(|error| error.within(index)));
+                items.map(|(index, it)| entry(keys, values, it).map_err(|error| error.within(index)));
             entries.collect::<Result<_, _>>().map(Value::Map)
         }
-        kind => scalar(kind, text).ok_or_else(wrong),
+        kind => scalar(kind, raw).ok_or_else(wrong),
     }
 }
 
-fn structure(schema: &Schema, members: &[(String, &str)]) -> Result<Value, DataError> {
+fn structure(schema: &Schema, members: &[(Cow<'_, str>, Raw<'_>)]) -> Result<Value, DataError> {
     let fields = schema.fields();
     let mut texts = vec![None; fields.len()];
     for (index, (key, text)) in members.iter().enumerate() {
@@ -63,17 +67,17 @@ fn structure(schema: &Schema, members: &[(String, &str)]) -> Result<Value, DataE
     values.collect::<Result<_, _>>().map(Value::Struct)
 }
 
-fn member(schema: &Schema, text: Option<&str>) -> Result<Value, DataError> {
+fn member(schema: &Schema, text: Option<Raw<'_>>) -> Result<Value, DataError> {
     match (text, schema.default_value()) {
-        (Some(text), _) => read(schema, text),
+        (Some(text), _) => read_raw(schema, text),
         (None, Some(default)) => Ok(default.clone()),
         (None, None) if schema.is_optional() => Ok(Value::Null),
         (None, None) => Err(DataError::new("the field is missing and has no default")),
     }
 }
 
-fn entry(keys: &Schema, values: &Schema, text: &str) -> Result<(Value, Value), DataError> {
-    let members = members(text).ok_or_else(|| DataError::new("expected an object with a key and a value"))?;
+fn entry(keys: &Schema, values: &Schema, raw: Raw<'_>) -> Result<(Value, Value), DataError> {
+    let members = raw.members().ok_or_else(|| DataError::new("expected an object with a key and a value"))?;
     let part = |name: &str, schema| {
         let text = members.iter().find(|(key, _)| key == name).map(|(_, text)| *text);
         member(schema, text).map_err(|error| error.within(name))
@@ -82,9 +86,9 @@ fn entry(keys: &Schema, values: &Schema, text: &str) -> Result<(Value, Value), D
 }
 
 /// Takes the first branch that fits, among those that ignore the fewest members.
-fn one_of(schema: &Schema, text: &str) -> Result<Value, DataError> {
+fn one_of(schema: &Schema, raw: Raw<'_>) -> Result<Value, DataError> {
     let branches = schema.fields();
-    let members = members(text).unwrap_or_default();
+    let members = raw.members().unwrap_or_default();
     let mut order: Vec<usize> = (0..branches.len()).collect();
     order.sort_by_cached_key(|&at| match branches[at].schema.kind() {
         Kind::Struct(_) => {
@@ -92,16 +96,16 @@ fn one_of(schema: &Schema, text: &str) -> Result<Value, DataError> {
         }
         _ => 0,
     });
-    let found = order.into_iter().find_map(|at| Some((at, read(&branches[at].schema, text).ok()?)));
+    let found = order.into_iter().find_map(|at| Some((at, read_raw(&branches[at].schema, raw).ok()?)));
     let (at, value) = found.ok_or_else(|| DataError::new("the value fits no branch of the oneOf"))?;
     let mut values = vec![Value::Null; branches.len()];
     values[at] = value;
     Ok(Value::Struct(values))
 }
 
-fn scalar(kind: &Kind, text: &str) -> Option<Value> {
-    let string = || serde_json::from_str::<String>(text).ok();
-    let bytes = || STANDARD.decode(string()?).ok();
+fn scalar(kind: &Kind, raw: Raw<'_>) -> Option<Value> {
+    let (text, string) = (raw.text(), || raw.string());
+    let bytes = || STANDARD.decode(&*string()?).ok();
     Some(match *kind {
         Kind::Boolean => Value::Boolean(text.parse().ok()?),
         Kind::Int8 => Value::Int8(integer(text)?),
@@ -113,7 +117,7 @@ fn scalar(kind: &Kind, text: &str) -> Option<Value> {
         Kind::Timestamp => Value::Timestamp(integer(text)?),
         Kind::Float32 => Value::Float32(text.parse().ok().or_else(|| Some(non_finite(&string()?)? as f32))?),
         Kind::Float64 => Value::Float64(text.parse().ok().or_else(|| non_finite(&string()?))?),
-        Kind::String => Value::String(string()?.into()),
+        Kind::String => Value::from(&*string()?),
         Kind::Bytes => Value::Bytes(bytes()?.into()),
         // Connect's converters write the unscaled value in Base64 by default.
         Kind::Decimal { scale, .. } if text.starts_with('"') => {
@@ -152,36 +156,4 @@ fn mismatch(schema: &Schema, text: &str) -> DataError {
         _ => text,
     };
     DataError::new(format!("expected {}, found {found}", kind_name(schema.kind())))
-}
-
-fn items(text: &str) -> Option<Vec<&RawValue>> {
-    serde_json::from_str(text).ok()
-}
-
-fn members(text: &str) -> Option<Vec<(String, &str)>> {
-    serde_json::from_str::<Members<'_>>(text).ok().map(|members| members.0)
-}
-
-/// The members of an object, in order.
-struct Members<'a>(Vec<(String, &'a str)>);
-
-impl<'de> Deserialize<'de> for Members<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Self(Vec::new()))
-    }
-}
-
-impl<'de> Visitor<'de> for Members<'de> {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut access: A) -> Result<Self, A::Error> {
-        while let Some((key, value)) = access.next_entry::<String, &'de RawValue>()? {
-            self.0.push((key, value.get()));
-        }
-        Ok(self)
-    }
 }

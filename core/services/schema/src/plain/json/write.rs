@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::read::DECIMAL_DIGITS;
 use super::{is_member_name, is_one_of, kind_name};
 use crate::error::DataError;
+use crate::json::{Escapes, write_string};
 use crate::json_text::{append, append_float};
 use crate::model::{Field, Kind, Schema, Value};
 
@@ -151,7 +152,7 @@ impl Writer<'_> {
         source: Option<&Schema>,
         value: &Value,
     ) -> Result<(), DataError> {
-        append(self.out, name);
+        write_string(self.out, name, Escapes::Plain);
         self.out.push(b':');
         self.write(target, source, value).map_err(|error| error.within(name))
     }
@@ -177,8 +178,10 @@ impl Writer<'_> {
 fn scalar(out: &mut Vec<u8>, kind: &Kind, value: &Value) -> Option<()> {
     match (kind, value) {
         (Kind::Boolean, Value::Boolean(it)) => append(out, it),
-        (Kind::String, Value::String(text)) => append(out, &**text),
-        (Kind::Bytes | Kind::String, Value::Bytes(bytes)) => append(out, &STANDARD.encode(bytes)),
+        (Kind::String, Value::String(text)) => write_string(out, text, Escapes::Plain),
+        (Kind::Bytes | Kind::String, Value::Bytes(bytes)) => {
+            write_string(out, &STANDARD.encode(bytes), Escapes::Plain)
+        }
         (Kind::Int8, _) => append(out, &i8::try_from(value.as_i64()?).ok()?),
         (Kind::Int16, _) => append(out, &i16::try_from(value.as_i64()?).ok()?),
         (Kind::Date | Kind::Int32 | Kind::Int64, Value::Date(it))

@@ -1,14 +1,16 @@
 //! From JSON to values of SQL types.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use klamm_java::number;
+use klamm_schema::json::{Number, Scanner, deeper};
 use klamm_schema::{DataError, Value};
 use klamm_sql_syntax::{SqlType, StructField};
 
-use super::scan::{Number, Result, Scanner, deeper};
+use super::Result;
 use super::write::write_string;
-use crate::scalar;
+use crate::{count_fields, scalar};
 
 /// Reads a time type from a string.
 pub(crate) type ParseTime = fn(&SqlType, &str) -> Result<Value>;
@@ -45,12 +47,14 @@ struct Field {
 }
 
 #[derive(Clone, Copy)]
-struct Mode {
+struct Mode<'a> {
     /// Whether members are matched with fields before any value is read. That takes a second pass, so it is only done for a
     /// record that has failed without it, for example because it has two members for one field.
     is_careful: bool,
     is_used: bool,
     parse_time: ParseTime,
+    /// The fields of the structs so far.
+    fields: &'a Cell<usize>,
 }
 
 impl Reader {
@@ -92,13 +96,15 @@ impl Reader {
     fn attempts<T>(
         &self,
         bytes: &[u8],
-        mut read: impl FnMut(&mut Scanner<'_>, Mode) -> Result<T>,
+        mut read: impl FnMut(&mut Scanner<'_>, Mode<'_>) -> Result<T>,
     ) -> Result<T> {
         let text = str::from_utf8(bytes).map_err(|_| DataError::new("the JSON is not valid UTF-8"))?;
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let mode = Mode { is_careful: false, is_used: true, parse_time: self.parse_time };
-        read(&mut Scanner::new(text), mode)
-            .or_else(|_| read(&mut Scanner::new(text), Mode { is_careful: true, ..mode }))
+        let mut attempt = |is_careful| {
+            let mode = Mode { is_careful, is_used: true, parse_time: self.parse_time, fields: &Cell::new(0) };
+            read(&mut Scanner::new(text), mode)
+        };
+        attempt(false).or_else(|_| attempt(true))
     }
 }
 
@@ -112,7 +118,7 @@ impl Node {
         }
     }
 
-    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode) -> Result<Value> {
+    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode<'_>) -> Result<Value> {
         match (self, scanner.peek()?) {
             (_, b'n') => scanner.word("null").map(|_| Value::Null),
             (Self::Scalar(ty), first) => read_scalar(ty, first, scanner, mode),
@@ -135,6 +141,7 @@ impl Node {
             }
             (Self::Map(element), b'[') => read_entries(element, scanner, mode),
             (Self::Struct(fields), b'{') => {
+                count_fields(mode.fields, fields.fields.len())?;
                 let mut values = vec![Value::Null; fields.fields.len()];
                 fields.read(scanner, mode, &mut values)?;
                 Ok(Value::Struct(values))
@@ -162,7 +169,7 @@ impl Fields {
         Self { fields: fields.iter().map(field).collect(), are_simple }
     }
 
-    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode, values: &mut [Value]) -> Result<()> {
+    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode<'_>, values: &mut [Value]) -> Result<()> {
         if mode.is_careful || !self.are_simple {
             return self.read_carefully(scanner, mode, values);
         }
@@ -189,7 +196,7 @@ impl Fields {
         after.iter().position(matches).map(|index| next + index).or_else(|| before.iter().position(matches))
     }
 
-    fn read_carefully(&self, scanner: &mut Scanner<'_>, mode: Mode, values: &mut [Value]) -> Result<()> {
+    fn read_carefully(&self, scanner: &mut Scanner<'_>, mode: Mode<'_>, values: &mut [Value]) -> Result<()> {
         let (mut exact, mut upper) = (BTreeMap::new(), BTreeMap::new());
         scanner.members(|scanner, name| {
             exact.insert(name.to_owned(), *scanner);
@@ -207,7 +214,7 @@ impl Fields {
 
 impl Field {
     #[inline]
-    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode) -> Result<Value> {
+    fn read(&self, scanner: &mut Scanner<'_>, mode: Mode<'_>) -> Result<Value> {
         if self.is_used {
             return self.node.read(scanner, mode);
         }
@@ -216,7 +223,7 @@ impl Field {
 }
 
 #[inline]
-fn read_scalar(ty: &SqlType, first: u8, scanner: &mut Scanner<'_>, mode: Mode) -> Result<Value> {
+fn read_scalar(ty: &SqlType, first: u8, scanner: &mut Scanner<'_>, mode: Mode<'_>) -> Result<Value> {
     match (ty, first) {
         (SqlType::String, _) if !mode.is_used => scanner.skip(0).map(|()| Value::Null),
         (SqlType::String, b'"') => Ok(Value::from(&*scanner.string()?)),
@@ -249,7 +256,7 @@ fn read_number(ty: &SqlType, &Number { text, small }: &Number<'_>) -> Result<Val
 }
 
 /// Reads a map from an array of objects with `key` and `value`, as Connect's converters write one whose keys are optional.
-fn read_entries(element: &Node, scanner: &mut Scanner<'_>, mode: Mode) -> Result<Value> {
+fn read_entries(element: &Node, scanner: &mut Scanner<'_>, mode: Mode<'_>) -> Result<Value> {
     let mut entries = Vec::new();
     let not_a_map = || DataError::new("cannot read an array as MAP");
     scanner.elements(|scanner| {

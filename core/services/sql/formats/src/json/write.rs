@@ -1,10 +1,14 @@
 //! From values of SQL types to JSON.
 
+use klamm_schema::json::{self, Escapes};
 use klamm_schema::{DataError, Value};
 use klamm_sql_syntax::SqlType;
 
-use super::scan::{Result, plain_len};
+use super::Result;
 use crate::scalar;
+
+/// The longest text of a row. The names of a struct are repeated for each element of an array.
+pub(crate) const TEXT_BYTES_MAX: usize = 256 << 20;
 
 /// Writes the values of one type.
 #[derive(Clone, Debug)]
@@ -75,6 +79,11 @@ impl Writer {
         leaf: &impl Fn(&Value, &mut Vec<u8>) -> Result<()>,
     ) -> Result<()> {
         let Self::Struct(fields) = self else { unreachable!("wrapped columns form a struct") };
+        if out.len() > TEXT_BYTES_MAX {
+            return Err(DataError::new(format!(
+                "the JSON is longer than the limit of {TEXT_BYTES_MAX} bytes"
+            )));
+        }
         out.push(b'{');
         for ((prefix, writer), value) in fields.iter().zip(values) {
             out.extend_from_slice(prefix);
@@ -104,13 +113,7 @@ pub(crate) fn write_scalar(value: &Value, out: &mut Vec<u8>) -> Result<()> {
 
 #[inline]
 pub(crate) fn write_string(text: &str, out: &mut Vec<u8>) {
-    if plain_len(text.as_bytes()) < text.len() {
-        return serde_json::to_writer(out, text).expect("a vector takes any bytes");
-    }
-    out.reserve(text.len() + 2);
-    out.push(b'"');
-    out.extend_from_slice(text.as_bytes());
-    out.push(b'"');
+    json::write_string(out, text, Escapes::Plain);
 }
 
 /// Only the results of push and pull queries have keys that are not strings.

@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 
-use klamm_schema::{DataError, limits};
+use crate::{DataError, limits};
 
-pub(super) type Result<T> = std::result::Result<T, DataError>;
+type Result<T> = std::result::Result<T, DataError>;
 
 /// Whether the text is exactly one JSON value.
-pub(crate) fn is_valid(text: &str) -> bool {
+pub fn is_valid(text: &str) -> bool {
     let mut scanner = Scanner::new(text);
-    scanner.skip(0).is_ok() && scanner.peek().is_err()
+    scanner.skip(0).is_ok() && scanner.end().is_ok()
 }
 
 /// The length of the start of `bytes` that has no quotation mark, backslash or control character.
@@ -31,26 +31,70 @@ pub(super) fn plain_len(bytes: &[u8]) -> usize {
 }
 
 /// A number as it is written.
-pub(super) struct Number<'a> {
-    pub(super) text: &'a str,
+#[derive(Debug)]
+pub struct Number<'a> {
+    pub text: &'a str,
     /// Its value, if it is an integer of up to 18 digits.
-    pub(super) small: Option<i64>,
+    pub small: Option<i64>,
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Scanner<'a> {
+/// The text of one valid value, without white space around it. It is parsed further on demand.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Raw<'a>(&'a str);
+
+impl<'a> Raw<'a> {
+    /// A text that is exactly one value.
+    pub fn parse(text: &'a str) -> Result<Self> {
+        let mut scanner = Scanner::new(text);
+        let raw = scanner.raw()?;
+        scanner.end().map(|()| raw)
+    }
+
+    pub fn text(self) -> &'a str {
+        self.0
+    }
+
+    /// The content of a string, unless it has half of a surrogate pair.
+    pub fn string(self) -> Option<Cow<'a, str>> {
+        self.0.starts_with('"').then(|| Scanner::new(self.0).string().ok())?
+    }
+
+    /// The elements of an array.
+    pub fn items(self) -> Option<impl Iterator<Item = Self>> {
+        let mut scanner = Scanner::new(self.0.strip_prefix('[')?);
+        Some(std::iter::from_fn(move || {
+            let item = scanner.raw().ok()?;
+            scanner.at += usize::from(scanner.peek().ok()? == b',');
+            Some(item)
+        }))
+    }
+
+    /// The members of an object, in order and with duplicates.
+    pub fn members(self) -> Option<Vec<(Cow<'a, str>, Self)>> {
+        let (mut scanner, mut members) = (self.0.starts_with('{').then(|| Scanner::new(self.0))?, Vec::new());
+        let member = |scanner: &mut Scanner<'a>| {
+            members.push((scanner.name(Scanner::string)?, scanner.raw()?));
+            Ok(())
+        };
+        scanner.list(b'}', member).ok().map(|()| members)
+    }
+}
+
+/// A position in a text.
+#[derive(Clone, Copy, Debug)]
+pub struct Scanner<'a> {
     text: &'a str,
     at: usize,
 }
 
 impl<'a> Scanner<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
+    pub fn new(text: &'a str) -> Self {
         Self { text, at: 0 }
     }
 
     /// The first byte of the next token.
     #[inline]
-    pub(super) fn peek(&mut self) -> Result<u8> {
+    pub fn peek(&mut self) -> Result<u8> {
         loop {
             match self.byte() {
                 Some(b' ' | b'\t' | b'\n' | b'\r') => self.at += 1,
@@ -62,7 +106,7 @@ impl<'a> Scanner<'a> {
 
     /// Takes `true`, `false` or `null`.
     #[inline]
-    pub(super) fn word(&mut self, word: &'static str) -> Result<&'static str> {
+    pub fn word(&mut self, word: &'static str) -> Result<&'static str> {
         if !self.rest().starts_with(word.as_bytes()) {
             return Err(self.invalid());
         }
@@ -72,23 +116,30 @@ impl<'a> Scanner<'a> {
 
     /// Calls `member` with the name of each member of the object that starts here. It must take the value.
     #[inline]
-    pub(super) fn members(&mut self, mut member: impl FnMut(&mut Self, &str) -> Result<()>) -> Result<()> {
+    pub fn members(&mut self, mut member: impl FnMut(&mut Self, &str) -> Result<()>) -> Result<()> {
         self.list(b'}', |scanner| {
-            if scanner.peek()? != b'"' {
-                return Err(scanner.invalid());
-            }
-            let name = scanner.string()?;
-            if scanner.peek()? != b':' {
-                return Err(scanner.invalid());
-            }
-            scanner.at += 1;
+            let name = scanner.name(Self::string)?;
             member(scanner, &name)
         })
     }
 
+    /// Takes the name of a member with `take`, and its colon.
+    #[inline]
+    fn name<T>(&mut self, take: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        if self.peek()? != b'"' {
+            return Err(self.invalid());
+        }
+        let name = take(self)?;
+        if self.peek()? != b':' {
+            return Err(self.invalid());
+        }
+        self.at += 1;
+        Ok(name)
+    }
+
     /// Calls `element` for each element of the array that starts here. It must take the value.
     #[inline]
-    pub(super) fn elements(&mut self, element: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
+    pub fn elements(&mut self, element: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
         self.list(b']', element)
     }
 
@@ -111,7 +162,7 @@ impl<'a> Scanner<'a> {
 
     /// Takes the string that starts here.
     #[inline]
-    pub(super) fn string(&mut self) -> Result<Cow<'a, str>> {
+    pub fn string(&mut self) -> Result<Cow<'a, str>> {
         let start = self.at;
         self.at += 1;
         self.at += plain_len(self.rest());
@@ -136,7 +187,7 @@ impl<'a> Scanner<'a> {
 
     /// Takes the number that starts here.
     #[inline]
-    pub(super) fn number(&mut self) -> Result<Number<'a>> {
+    pub fn number(&mut self) -> Result<Number<'a>> {
         let start = self.at;
         let is_negative = self.byte() == Some(b'-');
         self.at += usize::from(is_negative);
@@ -173,7 +224,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Takes any value.
-    pub(super) fn skip(&mut self, depth: usize) -> Result<()> {
+    pub fn skip(&mut self, depth: usize) -> Result<()> {
         match self.peek()? {
             b'"' => self.string().map(drop),
             b'{' => self.members(|scanner, _| scanner.skip(deeper(depth)?)),
@@ -183,6 +234,68 @@ impl<'a> Scanner<'a> {
             b'n' => self.word("null").map(drop),
             _ => self.number().map(drop),
         }
+    }
+
+    /// Takes any value, of any depth, and returns its text.
+    pub fn raw(&mut self) -> Result<Raw<'a>> {
+        self.peek()?;
+        // The closing bracket of each list that is open.
+        let (start, mut open) = (self.at, Vec::new());
+        loop {
+            if open.last() == Some(&b'}') {
+                self.name(Self::skip_string)?;
+            }
+            match self.peek()? {
+                first @ (b'[' | b'{') => {
+                    let close = if first == b'[' { b']' } else { b'}' };
+                    self.at += 1;
+                    open.push(close);
+                    if self.peek()? != close {
+                        continue;
+                    }
+                }
+                b'"' => self.skip_string()?,
+                _ => self.skip(0)?,
+            }
+
+            while let Some(close) = open.last()
+                && self.peek()? == *close
+            {
+                self.at += 1;
+                open.pop();
+            }
+            match self.byte() {
+                _ if open.is_empty() => return Ok(Raw(&self.text[start..self.at])),
+                Some(b',') => self.at += 1,
+                _ => return Err(self.invalid()),
+            }
+        }
+    }
+
+    /// Takes a string without decoding it, so half of a surrogate pair is valid.
+    fn skip_string(&mut self) -> Result<()> {
+        self.at += 1;
+        loop {
+            self.at += plain_len(self.rest());
+            self.at += match self.rest() {
+                [b'"', ..] => break,
+                [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => 2,
+                [b'\\', b'u', a, b, c, d, ..] if [a, b, c, d].into_iter().all(u8::is_ascii_hexdigit) => 6,
+                _ => return Err(self.invalid()),
+            };
+        }
+        self.at += 1;
+        Ok(())
+    }
+
+    /// Fails unless only white space is left.
+    pub fn end(&mut self) -> Result<()> {
+        if self.peek().is_ok() { Err(self.invalid()) } else { Ok(()) }
+    }
+
+    /// The number of bytes that it has taken.
+    pub fn position(&self) -> usize {
+        self.at
     }
 
     #[inline]
@@ -202,7 +315,7 @@ impl<'a> Scanner<'a> {
 }
 
 /// The depth of the values inside one at `depth`.
-pub(super) fn deeper(depth: usize) -> Result<usize> {
+pub fn deeper(depth: usize) -> Result<usize> {
     if depth >= limits::RECORD_DEPTH {
         return Err(DataError::new(format!(
             "the JSON is nested more than {} levels deep",
