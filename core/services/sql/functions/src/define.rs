@@ -7,6 +7,7 @@ use klamm_schema::Value;
 use klamm_sql_expr::{Aggregate, Args, Call, Context, EvalError, Function, Overload, Scalar};
 use klamm_sql_syntax::SqlError;
 
+use crate::limits;
 use crate::values::Typed;
 
 /// A result, or the reason why it is NULL, for the processing log.
@@ -84,7 +85,11 @@ impl<T: Clone> Prepared<T> {
     pub(crate) fn get(&self, args: Args<'_>) -> Result<Cow<'_, T>, String> {
         match &self.constant {
             Some(constant) => constant.as_ref().map(Cow::Borrowed).map_err(String::clone),
-            None => (self.compile)(args[self.index].text()).map(Cow::Owned),
+            None => {
+                let text = args[self.index].text();
+                limits::charge(args, text.len())?;
+                (self.compile)(text).map(Cow::Owned)
+            }
         }
     }
 }

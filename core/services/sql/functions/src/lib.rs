@@ -7,7 +7,7 @@
 
 mod aggregate;
 mod define;
-mod java;
+mod json;
 mod limits;
 mod scalar;
 mod table;
@@ -17,7 +17,7 @@ mod values;
 
 use std::sync::{Arc, LazyLock};
 
-pub use java::time::{DateTimePattern, Zone};
+pub use klamm_java::{DateTimePattern, Zone};
 use klamm_sql_expr::Registry;
 
 /// All built-in functions. The registry is built once and shared.

@@ -1,6 +1,7 @@
 //! The limits of functions whose result can be much larger than their arguments.
 
 use klamm_schema::Value;
+use klamm_sql_expr::{Args, Budget};
 
 use crate::values::Typed;
 
@@ -21,6 +22,21 @@ pub(crate) fn check_elements(count: usize) -> Result<(), String> {
         return Err(format!("the result would have more than the limit of {RESULT_ELEMENTS} elements"));
     }
     Ok(())
+}
+
+/// The elements of a result, which are not computed beyond the limit.
+pub(crate) fn collect<T>(items: impl Iterator<Item = Result<T, String>>) -> Result<Vec<T>, String> {
+    items.enumerate().map(|(index, item)| check_elements(index + 1).and(item)).collect()
+}
+
+/// Counts work beyond reading the arguments and building the result once.
+pub(crate) fn charge(args: Args<'_>, steps: usize) -> Result<(), String> {
+    args.charge(steps).map_err(|error| error.to_string())
+}
+
+/// Counts a further pass over some bytes.
+pub(crate) fn charge_bytes(args: Args<'_>, bytes: usize) -> Result<(), String> {
+    charge(args, 1 + bytes / Budget::STEP_BYTES)
 }
 
 /// The size of a result that is built from many values, including what is nested in them.

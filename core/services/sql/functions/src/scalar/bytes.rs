@@ -5,9 +5,9 @@ use klamm_sql_expr::{Args, Function};
 
 use super::string::CATEGORY;
 use crate::define::{Define, Outcome};
-use crate::java::encoding::Encoding;
 use crate::limits;
 use crate::values::{Typed, string};
+use klamm_java::encoding::Encoding;
 
 pub(super) fn functions() -> Vec<Function> {
     vec![

@@ -1,13 +1,14 @@
 //! Functions of strings that contain JSON.
 
+use klamm_java::encoding::Encoding;
 use klamm_java::number;
 use klamm_schema::Value;
+use klamm_schema::json::{Raw, write_list};
 use klamm_sql_expr::{Args, Call, Function, Overload, double_text, hash_map_order, to_text};
 use klamm_sql_syntax::SqlType;
 
 use crate::define::{Bound, Define, Outcome, Prepared, implementation};
-use crate::java::encoding::Encoding;
-use crate::java::json::{self, Json};
+use crate::json;
 use crate::limits;
 use crate::values::{Typed, size, string};
 
@@ -23,7 +24,7 @@ pub(super) fn functions() -> Vec<Function> {
         .bound(&["(json STRING, path STRING) -> STRING"], extract)
         .example(r#"EXTRACTJSONFIELD('{"a": [7, 8]}', '$.a[1]')"#, "'8'"),
         Function::new("IS_JSON_STRING", CATEGORY, "Whether the text begins with a valid JSON value; false for NULL.")
-            .nullable(&["(text STRING) -> BOOLEAN"], |args| Ok(Value::Boolean(Json::parse(args[0].text()).is_ok()))),
+            .nullable(&["(text STRING) -> BOOLEAN"], |args| Ok(Value::Boolean(json::parse(args[0].text()).is_ok()))),
         Function::new(
             "JSON_ARRAY_CONTAINS",
             CATEGORY,
@@ -32,7 +33,7 @@ pub(super) fn functions() -> Vec<Function> {
         .nullable(&["(json STRING, value ANY) -> BOOLEAN"], array_contains)
         .example("JSON_ARRAY_CONTAINS('[1, 2]', 2)", "true"),
         Function::new("JSON_ARRAY_LENGTH", CATEGORY, "The length of a JSON array; NULL for other values.")
-            .strict(&["(json STRING) -> INT"], |args| Ok(Json::parse(args[0].text())?.items().map_or(Value::Null, |it| size(it.len())))),
+            .strict(&["(json STRING) -> INT"], |args| Ok(json::parse(args[0].text())?.items().map_or(Value::Null, |items| size(items.count())))),
         Function::new(
             "JSON_CONCAT",
             CATEGORY,
@@ -57,17 +58,19 @@ pub(super) fn functions() -> Vec<Function> {
 fn extract(call: &mut Call<'_>) -> Bound {
     let path = Prepared::new(call, 1, json::path);
     implementation(move |args| {
-        let document = Json::parse(args[0].text())?;
-        let Some(found) = path.get(args)?.iter().try_fold(document, |value, step| value.child(step)) else {
-            return Ok(Value::Null);
-        };
-        found.string().map_or_else(|| found.text(), Ok).map(string)
+        let mut found = json::parse(args[0].text())?;
+        for step in &*path.get(args)? {
+            limits::charge_bytes(args, found.text().len())?;
+            let Some(child) = json::child(found, step) else { return Ok(Value::Null) };
+            found = child;
+        }
+        found.string().map_or_else(|| compact(found, args), |text| Ok(string(text)))
     })
 }
 
 fn array_contains(args: Args<'_>) -> Outcome {
-    let is_match = |item: Json<'_>| {
-        let source = item.source();
+    let is_match = |item: Raw<'_>| {
+        let source = item.text();
         match &args[1] {
             Value::Null => source == "null",
             Value::Boolean(truth) => source.parse() == Ok(*truth),
@@ -81,55 +84,62 @@ fn array_contains(args: Args<'_>) -> Outcome {
             _ => false,
         }
     };
-    let items = Json::parse(args[0].text()).ok().and_then(Json::items);
+    let items = json::parse(args[0].text()).ok().and_then(Raw::items);
     Ok(Value::Boolean(items.into_iter().flatten().any(is_match)))
 }
 
 fn concatenate(args: Args<'_>) -> Outcome {
     limits::check_bytes(args.values().iter().map(|it| it.text().len()).sum())?;
-    let values = args.values().iter().map(|it| Json::parse(it.text())).collect::<Result<Vec<_>, _>>()?;
-    let write = |out: &mut String, value: Json<'_>| value.text().map(|text| out.push_str(&text));
-    let mut out = String::new();
-    match values.iter().map(|it| it.members()).collect::<Option<Vec<_>>>() {
-        Some(objects) => json::write_object(&mut out, json::without_duplicates(objects.concat()), write)?,
-        None => json::write_array(
-            &mut out,
-            values.iter().flat_map(|it| it.items().unwrap_or_else(|| vec![*it])),
-            write,
-        )?,
-    }
-    Ok(string(out))
+    let values = args.values().iter().map(|it| json::parse(it.text())).collect::<Result<Vec<_>, _>>()?;
+    let write = |out: &mut Vec<u8>, value: Raw<'_>| json::write(out, value, args, 0);
+    written(|out| match values.iter().map(|it| it.members()).collect::<Option<Vec<_>>>() {
+        Some(objects) => json::write_object(out, json::without_duplicates(objects.concat()), write),
+        None => {
+            let items = values.iter().flat_map(|value| {
+                let items = value.items();
+                items.is_none().then_some(*value).into_iter().chain(items.into_iter().flatten())
+            });
+            write_list(out, *b"[]", items, write)
+        }
+    })
 }
 
 fn items(args: Args<'_>) -> Outcome {
-    let Some(items) = Json::parse(args[0].text())?.items() else { return Ok(Value::Null) };
-    items.into_iter().map(|item| item.text().map(string)).collect::<Result<_, _>>().map(Value::Array)
+    let Some(items) = json::parse(args[0].text())?.items() else { return Ok(Value::Null) };
+    limits::collect(items.map(|item| compact(item, args))).map(Value::Array)
 }
 
 fn keys(args: Args<'_>) -> Outcome {
-    let Some(members) = Json::parse(args[0].text())?.members() else { return Ok(Value::Null) };
-    Ok(Value::Array(members.into_iter().map(|(key, _)| string(key)).collect()))
+    let Some(members) = json::members(json::parse(args[0].text())?) else { return Ok(Value::Null) };
+    limits::collect(members.into_iter().map(|(key, _)| Ok(string(key)))).map(Value::Array)
 }
 
 fn records(args: Args<'_>) -> Outcome {
-    let Some(members) = Json::parse(args[0].text())?.members() else { return Ok(Value::Null) };
-    let entries = members.into_iter().map(|(key, value)| Ok((string(key), string(value.text()?))));
-    entries.collect::<Result<_, _>>().map(Value::Map)
+    let Some(members) = json::members(json::parse(args[0].text())?) else { return Ok(Value::Null) };
+    limits::collect(members.into_iter().map(|(key, value)| Ok((string(key), compact(value, args)?))))
+        .map(Value::Map)
+}
+
+fn compact(value: Raw<'_>, args: Args<'_>) -> Outcome {
+    written(|out| json::write(out, value, args, 0))
+}
+
+fn written(write: impl FnOnce(&mut Vec<u8>) -> Result<(), String>) -> Outcome {
+    let mut out = Vec::new();
+    write(&mut out)?;
+    Ok(string(str::from_utf8(&out).expect("the writers append only text")))
 }
 
 fn to_json(call: &mut Call<'_>) -> Bound {
     let ty = call.ty(0).cloned().unwrap_or(SqlType::String);
-    implementation(move |args| {
-        let mut out = String::new();
-        write_value(&mut out, &args[0], &ty).map(|()| string(out))
-    })
+    implementation(move |args| written(|out| write_value(out, &args[0], &ty)))
 }
 
-fn write_value(out: &mut String, value: &Value, ty: &SqlType) -> Result<(), String> {
+fn write_value(out: &mut Vec<u8>, value: &Value, ty: &SqlType) -> Result<(), String> {
     match (value, ty) {
-        (Value::Null, _) => out.push_str("null"),
+        (Value::Null, _) => out.extend_from_slice(b"null"),
         (Value::Array(items), SqlType::Array(element)) => {
-            json::write_array(out, items, |out, item| write_value(out, item, element))?
+            write_list(out, *b"[]", items, |out, item| write_value(out, item, element))?
         }
         (Value::Map(entries), SqlType::Map(key_type, value_type)) => {
             let members =
@@ -141,9 +151,9 @@ fn write_value(out: &mut String, value: &Value, ty: &SqlType) -> Result<(), Stri
             json::write_object(out, members, |out, (value, ty)| write_value(out, value, ty))?;
         }
         (Value::Bytes(bytes), _) => json::write_string(out, &Encoding::Base64.to_text(bytes)),
-        (Value::Float64(number), _) if number.is_finite() => out.push_str(&double_text(*number)),
+        (Value::Float64(number), _) if number.is_finite() => out.extend(double_text(*number).bytes()),
         (Value::Boolean(_) | Value::Int32(_) | Value::Int64(_) | Value::Decimal(_), _) => {
-            out.push_str(&to_text(value, ty))
+            out.extend(to_text(value, ty).bytes())
         }
         _ => json::write_string(out, &to_text(value, ty)),
     }

@@ -98,12 +98,24 @@ fn transform_map(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalErro
 
 fn reduce(args: Args<'_>, cx: &mut dyn Context) -> Result<Value, EvalError> {
     let initial = args[1].clone();
-    let mut combine = |params: &[&Value]| apply(args, 2, params, &mut Size::default(), cx);
-    match &args[0] {
-        _ if initial.is_null() => Ok(initial),
-        Value::Map(entries) => hash_map_order(entries)
-            .into_iter()
-            .try_fold(initial, |state, (key, value)| combine(&[&state, key, value])),
-        array => array.items().iter().try_fold(initial, |state, item| combine(&[&state, item])),
+    if initial.is_null() {
+        return Ok(initial);
     }
+
+    // The initial state is an argument, so only the later ones have counted as results.
+    let mut state = None;
+    let mut combine = |parts: &[&Value]| {
+        let mut params = [state.as_ref().unwrap_or(&initial); 3];
+        params[1..=parts.len()].copy_from_slice(parts);
+        let next = apply(args, 2, &params[..=parts.len()], &mut Size::default(), cx)?;
+        state.replace(next).into_iter().for_each(|previous| args.release(previous));
+        Ok::<_, EvalError>(())
+    };
+    match &args[0] {
+        Value::Map(entries) => {
+            hash_map_order(entries).into_iter().try_for_each(|(key, value)| combine(&[key, value]))
+        }
+        array => array.items().iter().try_for_each(|item| combine(&[item])),
+    }?;
+    Ok(state.unwrap_or(initial))
 }

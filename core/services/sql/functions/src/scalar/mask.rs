@@ -5,8 +5,8 @@ use klamm_sql_expr::{Args, Function};
 
 use super::string::CATEGORY;
 use crate::define::{Define, Outcome};
-use crate::java::utf16;
 use crate::values::{Typed, string};
+use klamm_java::utf16;
 
 const PARTIAL: &[&str] = &[
     "(text STRING, count INT) -> STRING",

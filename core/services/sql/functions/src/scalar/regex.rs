@@ -4,11 +4,17 @@ use klamm_java::{Match, Regex};
 use klamm_schema::Value;
 use klamm_sql_expr::{Args, Call, Function};
 
-use crate::define::{Bound, Define, Outcome, Prepared, implementation};
+use crate::define::{Bound, Define, Outcome, implementation};
 use crate::limits;
 use crate::values::{Typed, optional_string, string};
 
 const CATEGORY: &str = "REGULAR EXPRESSION";
+/// The steps of a search that take the time of one step of an expression.
+const SEARCH_STEPS: usize = 4;
+/// A literal is compiled once if it grows by at most this factor, so the memory of a query follows the length of its text.
+const KEPT_GROWTH: usize = 8;
+/// The steps for a pattern that is rejected, which may have been written out up to the limit on its size.
+const REJECTED_STEPS: usize = 400_000;
 
 pub(super) fn functions() -> Vec<Function> {
     vec![
@@ -58,12 +64,30 @@ pub(super) fn functions() -> Vec<Function> {
 }
 
 fn with_regex(call: &Call<'_>, index: usize, apply: fn(&Regex, Args<'_>) -> Outcome) -> Bound {
-    let regex = Prepared::new(call, index, |pattern| Regex::new(pattern).map_err(|error| error.to_string()));
-    implementation(move |args| apply(&*regex.get(args)?, args))
+    let keep = |pattern: &str| Regex::with_size_max(pattern, KEPT_GROWTH * (pattern.len() + 1)).ok();
+    let kept = call.constant(index).and_then(|pattern| keep(pattern.text()));
+    implementation(move |args| match &kept {
+        Some(regex) => apply(regex, args),
+        None => {
+            let pattern = args[index].text();
+            let regex = Regex::new(pattern);
+            limits::charge(args, pattern.len() + regex.as_ref().map_or(REJECTED_STEPS, Regex::size))?;
+            apply(&regex.map_err(|error| error.to_string())?, args)
+        }
+    })
 }
 
-fn matches<'a>(regex: &Regex, text: &'a str) -> impl Iterator<Item = Result<Match<'a>, String>> {
-    regex.find_all(text).map(|found| found.map_err(|error| error.to_string()))
+fn matches<'a>(
+    regex: &Regex,
+    text: &'a str,
+    args: Args<'_>,
+) -> impl Iterator<Item = Result<Match<'a>, String>> {
+    let mut search = regex.search(text);
+    std::iter::from_fn(move || {
+        let before = search.steps();
+        let found = search.next().map(|found| found.map_err(|error| error.to_string()));
+        limits::charge(args, (search.steps() - before).div_ceil(SEARCH_STEPS)).err().map(Err).or(found)
+    })
 }
 
 fn group(regex: &Regex, args: Args<'_>) -> Option<usize> {
@@ -71,18 +95,18 @@ fn group(regex: &Regex, args: Args<'_>) -> Option<usize> {
 }
 
 fn extract(regex: &Regex, args: Args<'_>) -> Outcome {
-    let found = matches(regex, args[1].text()).next().transpose()?;
+    let found = matches(regex, args[1].text(), args).next().transpose()?;
     Ok(optional_string(found.and_then(|found| found.group(group(regex, args)?))))
 }
 
 fn extract_all(regex: &Regex, args: Args<'_>) -> Outcome {
     let Some(group) = group(regex, args) else { return Ok(Value::Null) };
     let (mut items, mut total) = (Vec::new(), 0);
-    for found in matches(regex, args[1].text()) {
+    for found in matches(regex, args[1].text(), args) {
         let text = found?.group(group);
         // Groups in a lookahead can overlap.
         total += text.map_or(0, str::len);
-        limits::check_bytes(total)?;
+        limits::check_bytes(total).and(limits::check_elements(items.len() + 1))?;
         items.push(optional_string(text));
     }
     Ok(Value::Array(items))
@@ -90,17 +114,19 @@ fn extract_all(regex: &Regex, args: Args<'_>) -> Outcome {
 
 fn replace(regex: &Regex, args: Args<'_>) -> Outcome {
     let text = args[0].text();
-    let mut all = matches(regex, text).peekable();
+    let mut all = matches(regex, text, args).peekable();
     if all.peek().is_none() {
         return Ok(args[0].clone());
     }
+    // The name of a group is searched among all groups.
+    limits::charge(args, args[2].text().len() + args[2].text().matches("${").count() * regex.group_count())?;
     let replacement = regex.replacement(args[2].text()).map_err(|error| error.to_string())?;
     let (mut result, mut end) = (String::with_capacity(text.len()), 0);
     for found in all {
         let found = found?;
         result.push_str(&text[end..found.range().start]);
         for piece in found.expand(&replacement) {
-            limits::check_bytes(result.len() + piece.len())?;
+            limits::check_bytes(result.len() + piece.len()).and(limits::charge(args, 1))?;
             result.push_str(piece);
         }
         end = found.range().end;
@@ -111,16 +137,17 @@ fn replace(regex: &Regex, args: Args<'_>) -> Outcome {
 fn split(regex: &Regex, args: Args<'_>) -> Outcome {
     let text = args[0].text();
     let (mut parts, mut start) = (Vec::new(), 0);
-    for found in matches(regex, text) {
+    for found in matches(regex, text, args) {
         let range = found?.range();
         if range.end > 0 {
             parts.push(string(&text[start..range.start]));
             start = range.end;
+            limits::check_elements(parts.len() + 1)?;
         }
     }
     parts.push(string(&text[start..]));
     // A pattern that matches the empty string splits as `Pattern.split` does, without trailing empty parts.
-    if !text.is_empty() && regex.matches("") == Ok(true) {
+    if !text.is_empty() && matches(regex, "", args).next().transpose()?.is_some() {
         parts.truncate(parts.iter().rposition(|it| !it.text().is_empty()).map_or(0, |last| last + 1));
     }
     Ok(Value::Array(parts))

@@ -1,13 +1,13 @@
 //! Functions that transform or create strings.
 
+use klamm_java::encoding::Encoding;
 use klamm_java::number;
+use klamm_java::utf16;
 use klamm_schema::Value;
 use klamm_sql_expr::{Args, Function, Overload};
 use md5::{Digest, Md5};
 
 use crate::define::{Define, Outcome};
-use crate::java::encoding::Encoding;
-use crate::java::utf16;
 use crate::limits;
 use crate::values::{Typed, optional_string, size, string};
 

@@ -8,9 +8,9 @@ use klamm_sql_expr::{Args, Function};
 
 use super::string::CATEGORY;
 use crate::define::{Define, Outcome};
-use crate::java::utf16;
 use crate::limits;
 use crate::values::{self, Typed, size, string};
+use klamm_java::utf16;
 
 const PADDING: &[&str] = &[
     "(text STRING, length INT, padding STRING) -> STRING",
@@ -104,6 +104,11 @@ fn position(args: Args<'_>) -> Outcome {
     }
     let [start, occurrence] = [2, 3].map(|index| args.get(index).map_or(1, Typed::integer));
     let (Some(text), Some(part)) = (args[0].as_str(), args[1].as_str()) else { return Ok(size(0)) };
+    // Occurrences may overlap, so each can take the length of the part.
+    let searches = usize::try_from(occurrence).unwrap_or(0).min(text.len() + 1);
+    let searches = searches.min(text.matches(part.chars().next().unwrap_or_default()).count() + 1);
+    limits::charge_bytes(args, searches.saturating_mul(part.len()))?;
+
     let found = if start < 0 {
         let [reversed, reversed_part] = [text, part].map(|it| it.chars().rev().collect::<String>());
         let from_end = find(&reversed, &reversed_part, -start, occurrence);
@@ -175,22 +180,27 @@ fn join(parts: &[&Value], separator: &[u8]) -> Result<Vec<u8>, String> {
 
 fn split(args: Args<'_>) -> Outcome {
     let (input, delimiter) = (&args[0], &args[1]);
-    Ok(Value::Array(match input {
-        _ if input.bytes().is_empty() => vec![input.clone()],
+    let parts = match input {
+        _ if input.bytes().is_empty() => Ok(vec![input.clone()]),
         Value::Bytes(bytes) => split_bytes(bytes, delimiter.bytes()),
-        _ if delimiter.text().is_empty() => input.text().split_inclusive(|_| true).map(string).collect(),
-        _ => input.text().split(delimiter.text()).map(string).collect(),
-    }))
+        _ if delimiter.text().is_empty() => {
+            limits::collect(input.text().split_inclusive(|_| true).map(string).map(Ok))
+        }
+        _ => limits::collect(input.text().split(delimiter.text()).map(string).map(Ok)),
+    };
+    parts.map(Value::Array)
 }
 
-fn split_bytes(bytes: &Bytes, delimiter: &[u8]) -> Vec<Value> {
+fn split_bytes(bytes: &Bytes, delimiter: &[u8]) -> Result<Vec<Value>, String> {
     if delimiter.is_empty() {
-        return (0..bytes.len()).map(|index| Value::Bytes(bytes.slice(index..=index))).collect();
+        return limits::collect((0..bytes.len()).map(|index| Ok(Value::Bytes(bytes.slice(index..=index)))));
     }
     // With one character for each byte, the search of strings applies, which takes linear time.
     let [text, delimiter] =
         [bytes, delimiter].map(|it| it.iter().copied().map(char::from).collect::<String>());
-    text.split(&delimiter).map(|part| Value::Bytes(part.chars().map(|it| it as u8).collect())).collect()
+    limits::collect(
+        text.split(&delimiter).map(|part| Ok(Value::Bytes(part.chars().map(|it| it as u8).collect()))),
+    )
 }
 
 fn split_to_map(args: Args<'_>) -> Outcome {
@@ -198,8 +208,9 @@ fn split_to_map(args: Args<'_>) -> Outcome {
     if between_entries.is_empty() || after_key.is_empty() || between_entries == after_key {
         return Ok(Value::Null);
     }
-    Ok(values::map(text.split(between_entries).filter_map(|entry| {
+    let entries = text.split(between_entries).filter_map(|entry| {
         let mut parts = entry.split(after_key).map(string);
-        Some((parts.next()?, parts.next()?))
-    })))
+        Some(Ok((parts.next()?, parts.next()?)))
+    });
+    limits::collect(entries).map(values::map)
 }

@@ -1,10 +1,12 @@
 //! Functions of dates and times.
 
+use std::sync::Arc;
+
+use klamm_java::{DAY_MS, DateFormat, DateTimePattern, Zone};
 use klamm_schema::Value;
-use klamm_sql_expr::{Args, Call, Function, Overload};
+use klamm_sql_expr::{Args, Call, Context, EvalError, Function, Overload};
 
 use crate::define::{Bound, Define, Outcome, Prepared, implementation};
-use crate::java::time::{DAY_MS, DateTimePattern, Zone};
 use crate::values::{Typed, string};
 
 const CATEGORY: &str = "DATE / TIME";
@@ -58,11 +60,10 @@ fn parsing() -> Vec<Function> {
         Function::new(
             "PARSE_DATE",
             CATEGORY,
-            "Parses a date with a pattern, which must have a year and no time.",
+            "Parses the start of a text with a pattern of Java's SimpleDateFormat. A field beyond its range carries over, \
+             and a time must be midnight. A two-digit year is at most 80 years in the past.",
         )
-        .bound(&["(text STRING, pattern STRING) -> DATE"], |call| {
-            with_pattern(call, |pattern, text| pattern.parse_date(text.text(), false).map(Value::Date))
-        })
+        .bound(&["(text STRING, pattern STRING) -> DATE"], parse_date)
         .example("PARSE_DATE('09.04.2031', 'dd.MM.yyyy')", "2031-04-09"),
         Function::new(
             "PARSE_TIME",
@@ -96,10 +97,10 @@ fn parsing() -> Vec<Function> {
         Function::new(
             "STRINGTODATE",
             CATEGORY,
-            "Like PARSE_DATE, but returns days since 1970-01-01 and ignores a time.",
+            "Parses a date with a pattern, which must have a year, and returns days since 1970-01-01. A time is ignored.",
         )
         .bound(&["(text STRING, pattern STRING) -> INT"], |call| {
-            with_pattern(call, |pattern, text| pattern.parse_date(text.text(), true).map(Value::Int32))
+            with_pattern(call, |pattern, text| pattern.parse_date(text.text()).map(Value::Int32))
         }),
         Function::new(
             "STRINGTOTIMESTAMP",
@@ -186,6 +187,21 @@ fn with_zone(call: &Call<'_>, default: &str, apply: fn(&DateTimePattern, &Value,
 
 fn format_date(call: &mut Call<'_>) -> Bound {
     with_pattern(call, |pattern, date| pattern.format_date(date.integer()).map(string))
+}
+
+/// Source: ksqlDB's `ParseDate`, the only function that does not use `DateTimeFormatter`.
+fn parse_date(call: &mut Call<'_>) -> Bound {
+    let format =
+        Prepared::new(call, 1, |pattern| DateFormat::new(pattern).map_err(|error| error.to_string()));
+    let parse = move |args: Args<'_>, now_ms: i64| -> Outcome {
+        let parsed = format.get(args)?.parse_as_commons(args[0].text(), now_ms);
+        let millis = parsed.map_err(|error| error.to_string())?;
+        if millis % DAY_MS != 0 {
+            return Err("the text has a time other than midnight".into());
+        }
+        Ok(Value::Date((millis / DAY_MS).try_into().map_err(|_| OUT_OF_RANGE)?))
+    };
+    Ok(Arc::new(move |args: Args<'_>, cx: &mut dyn Context| parse(args, cx.now_ms()).map_err(EvalError::new)))
 }
 
 fn format_timestamp(pattern: &DateTimePattern, timestamp: &Value, zone: &Zone) -> Outcome {

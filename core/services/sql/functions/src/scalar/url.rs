@@ -1,10 +1,10 @@
 //! Functions of URLs.
 
+use klamm_java::uri::{self, Uri};
 use klamm_schema::Value;
 use klamm_sql_expr::{Args, Function, Overload};
 
 use crate::define::{Define, Outcome, implementation};
-use crate::java::uri::{self, Uri};
 use crate::limits;
 use crate::values::{Typed, optional_string, string};
 

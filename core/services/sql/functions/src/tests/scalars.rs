@@ -106,7 +106,7 @@ proptest! {
         if let Ok(pattern) = DateTimePattern::new(&pattern) {
             let formatted = pattern.format_timestamp(i64::MAX, &Zone::utc()).unwrap_or_default();
             for text in [text, formatted] {
-                let _ = (pattern.parse_timestamp(&text, &Zone::utc()), pattern.parse_date(&text, true), pattern.parse_time(&text));
+                let _ = (pattern.parse_timestamp(&text, &Zone::utc()), pattern.parse_date(&text), pattern.parse_time(&text));
             }
         }
     }

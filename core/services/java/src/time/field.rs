@@ -3,7 +3,9 @@
 use jiff::SignedDuration;
 use jiff::civil::{self, Date};
 
-pub(crate) const DAY_MS: i64 = 86_400_000;
+pub(super) use crate::DAY_MS;
+use crate::names::{MONTHS, WEEKDAYS};
+
 pub(super) const SECOND_NS: i64 = 1_000_000_000;
 pub(super) const MILLISECOND_NS: i64 = 1_000_000;
 /// The calendar repeats after 400 years. This extends jiff's range of years to Java's.
@@ -11,22 +13,6 @@ pub(super) const CYCLE_DAYS: i64 = 146_097;
 const EPOCH: Date = civil::date(1970, 1, 1);
 /// The modified Julian day of 1970-01-01.
 pub(super) const JULIAN_EPOCH: i64 = 40_587;
-
-const MONTHS: [&str; 12] = [
-    "January",
-    "February",
-    "March",
-    "April",
-    "May",
-    "June",
-    "July",
-    "August",
-    "September",
-    "October",
-    "November",
-    "December",
-];
-const WEEKDAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Field {

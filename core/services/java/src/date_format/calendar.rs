@@ -5,8 +5,6 @@
 use jiff::SignedDuration;
 use jiff::civil::{Date, date};
 
-pub(crate) const DAY_MS: i64 = 86_400_000;
-
 /// 1582-10-15, in days since the epoch.
 const REFORM: i64 = -141_427;
 const CYCLE_START: Date = date(2000, 1, 1);

@@ -9,7 +9,7 @@ const BASE64: GeneralPurpose =
     GeneralPurpose::new(&STANDARD, PAD_INDIFFERENT.with_decode_allow_trailing_bits(true));
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Encoding {
+pub enum Encoding {
     Hex,
     Utf8,
     Ascii,
@@ -17,7 +17,7 @@ pub(crate) enum Encoding {
 }
 
 impl Encoding {
-    pub(crate) fn new(name: &str) -> Result<Self, String> {
+    pub fn new(name: &str) -> Result<Self, String> {
         let all =
             [("hex", Self::Hex), ("utf8", Self::Utf8), ("ascii", Self::Ascii), ("base64", Self::Base64)];
         let found = all.iter().find(|it| it.0.eq_ignore_ascii_case(name)).map(|it| it.1);
@@ -25,7 +25,7 @@ impl Encoding {
     }
 
     /// The bytes that a text stands for.
-    pub(crate) fn to_bytes(self, text: &str) -> Result<Vec<u8>, String> {
+    pub fn to_bytes(self, text: &str) -> Result<Vec<u8>, String> {
         match self {
             Self::Hex => {
                 from_hex(text).ok_or_else(|| "the text is not an even number of hexadecimal digits".into())
@@ -42,7 +42,7 @@ impl Encoding {
     }
 
     /// Hexadecimal digits are in lower case. Invalid characters become U+FFFD.
-    pub(crate) fn to_text(self, bytes: &[u8]) -> String {
+    pub fn to_text(self, bytes: &[u8]) -> String {
         match self {
             Self::Hex => {
                 let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);

@@ -1,14 +1,25 @@
 //! The lenient parser of `SimpleDateFormat`.
 
-use crate::java::calendar::{Civil, DAY_MS};
-use crate::java::date_format::{Item, MONTHS, WEEKDAYS};
+use super::Item;
+use super::calendar::Civil;
+use crate::DAY_MS;
+use crate::names::{MONTHS, WEEKDAYS};
 
 type Reason = &'static str;
 
 const MISMATCH: Reason = "it does not match";
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    Jdk,
+    /// `FastDateParser`, with the earliest year that two digits can stand for.
+    Commons {
+        first_year: i64,
+    },
+}
+
 /// Milliseconds since the epoch. Text after the last item is ignored.
-pub(super) fn parse(items: &[Item], text: &str) -> Result<i64, Reason> {
+pub(super) fn parse(items: &[Item], dialect: Dialect, text: &str) -> Result<i64, Reason> {
     let (mut rest, mut fields) = (text, Fields::default());
     for (at, item) in items.iter().enumerate() {
         match *item {
@@ -16,14 +27,22 @@ pub(super) fn parse(items: &[Item], text: &str) -> Result<i64, Reason> {
             Item::Field(letter, count) if is_number(item) => {
                 // Without a separator, the width of the pattern ends the number.
                 let width = items.get(at + 1).filter(|next| is_number(next)).map(|_| count);
-                let (number, length) = number(&mut rest, width)?;
-                if letter == 'y' && count <= 2 && length == 2 && number >= 0 {
-                    return Err("two-digit years are not supported");
+                let (number, length) = number(&mut rest, width, dialect)?;
+                match (dialect, letter) {
+                    (Dialect::Jdk, 'y') if count <= 2 && length == 2 && number >= 0 => {
+                        return Err("two-digit years are not supported");
+                    }
+                    (Dialect::Commons { first_year }, 'y' | 'Y') if count <= 2 && number < 100 => {
+                        fields.year = Some(first_year + (number - first_year).rem_euclid(100));
+                    }
+                    (Dialect::Commons { .. }, 'Y') => fields.year = Some(number),
+                    _ => fields.set_number(letter, number)?,
                 }
-                fields.set_number(letter, number)?;
             }
             Item::Field(letter, count) => {
-                rest = rest.trim_start_matches([' ', '\t']);
+                if dialect == Dialect::Jdk {
+                    rest = rest.trim_start_matches([' ', '\t']);
+                }
                 fields.read_text(letter, count, &mut rest)?;
             }
         }
@@ -110,13 +129,16 @@ fn is_number(item: &Item) -> bool {
     }
 }
 
-/// A number and its length. As in Java, it wraps around at 32 bits.
-fn number(rest: &mut &str, width: Option<usize>) -> Result<(i64, usize), Reason> {
+/// A number and its length. In the JDK, it may be negative, and wraps around at 32 bits.
+fn number(rest: &mut &str, width: Option<usize>, dialect: Dialect) -> Result<(i64, usize), Reason> {
     let field = rest.get(..width.unwrap_or(rest.len())).ok_or(MISMATCH)?;
     let text = field.trim_start_matches([' ', '\t']);
     let sign = usize::from(text.starts_with('-'));
     let length = sign + text.bytes().skip(sign).take_while(u8::is_ascii_digit).count();
     let number: i64 = text[..length].parse().map_err(|_| MISMATCH)?;
+    if dialect != Dialect::Jdk && (sign > 0 || number > i32::MAX.into()) {
+        return Err(MISMATCH);
+    }
     *rest = &rest[field.len() - text.len() + length..];
     Ok(((number as i32).into(), length))
 }

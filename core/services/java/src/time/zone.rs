@@ -111,12 +111,14 @@ impl Zone {
     }
 
     /// The local time at an instant, in milliseconds since the local 1970-01-01.
-    pub(crate) fn to_local(&self, millis: i64) -> Option<i64> {
+    #[doc(hidden)]
+    pub fn to_local(&self, millis: i64) -> Option<i64> {
         millis.checked_add(i64::from(self.offset(millis)) * 1_000)
     }
 
     /// The inverse of [`Self::to_local`]. In a gap or an overlap, the offset before the transition applies.
-    pub(crate) fn to_instant(&self, local: i64) -> Option<i64> {
+    #[doc(hidden)]
+    pub fn to_instant(&self, local: i64) -> Option<i64> {
         let time = Offset::UTC.to_datetime(representable(local));
         let (AmbiguousOffset::Unambiguous { offset }
         | AmbiguousOffset::Gap { before: offset, .. }

@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 /// `String.length`.
-pub(crate) fn length(text: &str) -> usize {
+pub fn length(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { text.chars().map(char::len_utf16).sum() }
 }
 
 /// `String.substring`, for a range within the text.
-pub(crate) fn substring(text: &str, range: Range<usize>) -> Cow<'_, str> {
+pub fn substring(text: &str, range: Range<usize>) -> Cow<'_, str> {
     if text.is_ascii() {
         return text[range].into();
     }
@@ -17,6 +17,6 @@ pub(crate) fn substring(text: &str, range: Range<usize>) -> Cow<'_, str> {
 }
 
 /// Half of a surrogate pair becomes `?`, as it does when Java encodes a string.
-pub(crate) fn from_units(units: impl IntoIterator<Item = u16>) -> String {
+pub fn from_units(units: impl IntoIterator<Item = u16>) -> String {
     char::decode_utf16(units).map(|it| it.unwrap_or('?')).collect()
 }

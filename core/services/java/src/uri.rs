@@ -14,17 +14,17 @@ const FORM: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.')
 
 /// The components of a URI, not yet decoded.
 #[derive(Debug, Default)]
-pub(crate) struct Uri<'a> {
-    pub(crate) scheme: Option<&'a str>,
-    pub(crate) host: Option<&'a str>,
-    pub(crate) port: Option<i32>,
-    pub(crate) path: Option<&'a str>,
-    pub(crate) query: Option<&'a str>,
-    pub(crate) fragment: Option<&'a str>,
+pub struct Uri<'a> {
+    pub scheme: Option<&'a str>,
+    pub host: Option<&'a str>,
+    pub port: Option<i32>,
+    pub path: Option<&'a str>,
+    pub query: Option<&'a str>,
+    pub fragment: Option<&'a str>,
 }
 
 impl<'a> Uri<'a> {
-    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+    pub fn parse(text: &'a str) -> Option<Self> {
         let (mut rest, fragment) = split(text, '#');
         let mut uri = Self { fragment, ..Self::default() };
         if let Some((scheme, specific)) = rest.split_once(':').filter(|it| !it.0.contains(['/', '?'])) {
@@ -53,17 +53,17 @@ impl<'a> Uri<'a> {
 }
 
 /// Decodes the escapes in a component.
-pub(crate) fn decode(component: &str) -> Cow<'_, str> {
+pub fn decode(component: &str) -> Cow<'_, str> {
     percent_decode_str(component).decode_utf8_lossy()
 }
 
 /// `URLEncoder.encode`.
-pub(crate) fn encode_form(text: &str) -> String {
+pub fn encode_form(text: &str) -> String {
     utf8_percent_encode(text, FORM).to_string().replace(' ', "+")
 }
 
 /// `URLDecoder.decode`. Fails on an incomplete escape.
-pub(crate) fn decode_form(text: &str) -> Option<String> {
+pub fn decode_form(text: &str) -> Option<String> {
     has_valid_escapes(text).then(|| decode(&text.replace('+', " ")).into_owned())
 }
 

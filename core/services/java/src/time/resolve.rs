@@ -25,20 +25,21 @@ impl DateTimePattern {
         })
     }
 
-    /// Parses a date into days since 1970-01-01. The text must have a year and, unless `allows_time`, no time.
-    pub(crate) fn parse_date(&self, text: &str, allows_time: bool) -> Result<i32, String> {
+    /// Parses a date into days since 1970-01-01. The text must have a year.
+    #[doc(hidden)]
+    pub fn parse_date(&self, text: &str) -> Result<i32, String> {
         self.parse(text, "date", |mut parsed| {
             let has_year =
                 [Field::Year, Field::YearOfEra, Field::JulianDay].iter().any(|it| parsed.get(*it).is_some());
-            let is_date =
-                (has_year || week_date(&parsed).is_some()) && (allows_time || !has_fields(&parsed, true));
+            let is_date = has_year || week_date(&parsed).is_some();
             let days = day(&mut parsed)?.number + time_of_day(&mut parsed)? / DAY_NS;
             days.try_into().ok().filter(|_| is_date)
         })
     }
 
     /// Parses a time into milliseconds since midnight. The text must have an hour and no date.
-    pub(crate) fn parse_time(&self, text: &str) -> Result<i32, String> {
+    #[doc(hidden)]
+    pub fn parse_time(&self, text: &str) -> Result<i32, String> {
         self.parse(text, "time", |mut parsed| {
             let nanos = time_of_day(&mut parsed)?;
             let is_time = parsed.get(Field::Hour).is_some() && !has_fields(&parsed, false);

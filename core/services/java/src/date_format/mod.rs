@@ -1,33 +1,22 @@
 //! `java.text.SimpleDateFormat`, in UTC and with the names and weeks of the locale `en_US`.
 
+mod calendar;
+mod parser;
+
 use std::fmt::{self, Write};
 
-use crate::java::calendar::{self, Civil, DAY_MS};
-use crate::java::date_parser;
+use crate::DAY_MS;
+use crate::names::{MONTHS, WEEKDAYS};
+use calendar::Civil;
+use parser::Dialect;
 
-pub(super) const MONTHS: [&str; 12] = [
-    "January",
-    "February",
-    "March",
-    "April",
-    "May",
-    "June",
-    "July",
-    "August",
-    "September",
-    "October",
-    "November",
-    "December",
-];
-pub(super) const WEEKDAYS: [&str; 7] =
-    ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 const LETTERS: &str = "GyYMLwWDdFEuaHkKhmsSzZX";
 /// The longest pattern, in bytes.
 const PATTERN_BYTES: usize = 1_000;
 
 /// Why a pattern is rejected, or a text does not match it. It never contains that text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DateFormatError(pub(super) String);
+pub struct DateFormatError(String);
 
 impl fmt::Display for DateFormatError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -45,7 +34,7 @@ pub struct DateFormat {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Item {
+enum Item {
     Literal(char),
     /// A letter, and how often it is repeated.
     Field(char, usize),
@@ -109,7 +98,18 @@ impl DateFormat {
     /// # Errors
     /// The text does not match, or needs what is not supported: weeks, two-digit years, or the names of zones other than UTC.
     pub fn parse(&self, text: &str) -> Result<i64, DateFormatError> {
-        date_parser::parse(&self.items, text).map_err(|reason| {
+        self.parse_as(Dialect::Jdk, text)
+    }
+
+    /// Parses as `FastDateFormat` of Commons Lang does. A two-digit year is at most 80 years before `now_ms`.
+    #[doc(hidden)]
+    pub fn parse_as_commons(&self, text: &str, now_ms: i64) -> Result<i64, DateFormatError> {
+        let first_year = Civil::from_days(now_ms.div_euclid(DAY_MS)).year - 80;
+        self.parse_as(Dialect::Commons { first_year }, text)
+    }
+
+    fn parse_as(&self, dialect: Dialect, text: &str) -> Result<i64, DateFormatError> {
+        parser::parse(&self.items, dialect, text).map_err(|reason| {
             DateFormatError(format!("the text cannot be parsed with the pattern {}: {reason}", self.pattern))
         })
     }
@@ -199,6 +199,26 @@ mod tests {
     }
 
     #[test]
+    fn commons_lang_places_a_short_year_near_the_present() {
+        let now_ms = pattern("yyyy-MM-dd").parse("2026-06-01").unwrap();
+        let parse = |format, text| pattern(format).parse_as_commons(text, now_ms).ok();
+        for (format, text, expected) in [
+            ("dd.MM.yy", "24.06.88", "1988-06-24"),
+            ("yy", "46", "1946-01-01"),
+            ("yy", "45", "2045-01-01"),
+            ("y", "7", "2007-01-01"),
+            ("yy", "1850", "1850-01-01"),
+            ("yyyy", "88", "0088-01-01"),
+            ("YYYY-MM-dd", "2019-12-31", "2019-12-31"),
+        ] {
+            assert_eq!(pattern("yyyy-MM-dd").format(parse(format, text).unwrap()), expected, "{text}");
+        }
+        for (format, text) in [("yyyy", "-5"), ("yyyy", "4294967296"), ("MMM", " Jan")] {
+            assert_eq!(parse(format, text), None, "{text}");
+        }
+    }
+
+    #[test]
     fn unsupported_patterns_and_texts_are_errors() {
         for invalid in ["yyyy-MM-ddTHH", "'open", "XXXX"] {
             assert!(DateFormat::new(invalid).is_err(), "{invalid}");
@@ -211,7 +231,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::testing::cases(500))]
+        #![proptest_config(ProptestConfig { cases: 500, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn parsing_inverts_formatting(millis in prop_oneof![any::<i64>(), -70_000_000_000_000..5_000_000_000_000_i64]) {

@@ -20,12 +20,14 @@ enum Failure {
 
 impl DateTimePattern {
     /// Formats days since 1970-01-01.
-    pub(crate) fn format_date(&self, days: i64) -> Result<String, String> {
+    #[doc(hidden)]
+    pub fn format_date(&self, days: i64) -> Result<String, String> {
         self.format(&Moment { day: Some(Day::new(days)), nanos: None, instant: None }, "date")
     }
 
     /// Formats milliseconds since midnight.
-    pub(crate) fn format_time(&self, millis: i64) -> Result<String, String> {
+    #[doc(hidden)]
+    pub fn format_time(&self, millis: i64) -> Result<String, String> {
         if !(0..DAY_MS).contains(&millis) {
             return Err("the time is not within a day".into());
         }

@@ -1,15 +1,23 @@
-//! `java.util.regex`.
+//! `java.util.regex`, with a limit on the total work of a search. Decision 0040 says why no crate does the matching.
+
+mod class;
+mod matcher;
+mod program;
+mod syntax;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::regex_syntax::{self, Translation};
+use matcher::Matcher;
+use program::Program;
 
 /// The longest pattern, in bytes.
 const PATTERN_BYTES: usize = 100_000;
-/// The backtracking steps of one match. Only patterns with `$`, lookaround, backreferences or atomic groups backtrack.
-const BACKTRACKING_STEPS: usize = 1_000_000;
+/// The largest size of a compiled pattern. The longest pattern fits, unless it repeats groups.
+const SIZE_MAX: usize = 4 * PATTERN_BYTES;
 
 /// Why a pattern or a replacement is rejected, or a match was abandoned.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,8 +37,7 @@ pub struct Regex(Arc<Compiled>);
 
 struct Compiled {
     pattern: String,
-    whole: fancy_regex::Regex,
-    anywhere: fancy_regex::Regex,
+    program: Program,
     /// The names of the capturing groups, from group 1.
     groups: Vec<Option<String>>,
 }
@@ -40,7 +47,18 @@ struct Compiled {
 pub struct Replacement(Vec<Piece>);
 
 /// A match of a [`Regex`] in a text.
-pub struct Match<'a>(fancy_regex::Captures<'a, str>);
+pub struct Match<'a> {
+    text: &'a str,
+    slots: Vec<usize>,
+}
+
+/// The iterator of [`Regex::search`].
+#[doc(hidden)]
+pub struct Search<'r, 'a> {
+    regex: &'r Regex,
+    matcher: Matcher<'r, 'a>,
+    next: Option<usize>,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Piece {
@@ -54,16 +72,25 @@ impl Regex {
     /// # Errors
     /// The pattern is invalid, too large, or uses a construct that is not supported.
     pub fn new(pattern: &str) -> Result<Self, RegexError> {
+        Self::with_size_max(pattern, SIZE_MAX)
+    }
+
+    /// Like [`Self::new`], with a lower limit on [`Self::size`].
+    #[doc(hidden)]
+    pub fn with_size_max(pattern: &str, size_max: usize) -> Result<Self, RegexError> {
         if pattern.len() > PATTERN_BYTES {
             return Err(RegexError(format!("the regular expression is longer than {PATTERN_BYTES} bytes")));
         }
-        let Translation { text, groups } = regex_syntax::translate(pattern)?;
-        let compile = |text: &str| {
-            let compiled = fancy_regex::RegexBuilder::new(text).backtrack_limit(BACKTRACKING_STEPS).build();
-            compiled.map_err(|error| RegexError(format!("the regular expression is not supported: {error}")))
-        };
-        let (anywhere, whole) = (compile(&text)?, compile(&format!(r"\A(?:{text})\z"))?);
-        Ok(Self(Arc::new(Compiled { pattern: pattern.into(), whole, anywhere, groups })))
+        let mut tree = syntax::parse(pattern)?;
+        let groups = std::mem::take(&mut tree.groups);
+        let program = Program::new(tree, groups.len(), size_max.min(SIZE_MAX))?;
+        Ok(Self(Arc::new(Compiled { pattern: pattern.into(), program, groups })))
+    }
+
+    /// The number of its parts, with repeated groups written out. The memory and the time of compiling follow it.
+    #[doc(hidden)]
+    pub fn size(&self) -> usize {
+        self.0.program.size
     }
 
     /// The pattern.
@@ -74,9 +101,9 @@ impl Regex {
     /// Whether the whole text matches, as in `Matcher.matches`.
     ///
     /// # Errors
-    /// The match exceeds the backtracking limit.
+    /// The match exceeds the limit on its steps.
     pub fn matches(&self, text: &str) -> Result<bool, RegexError> {
-        self.0.whole.is_match(text).map_err(|_| self.exhausted())
+        Matcher::new(&self.0.program, text).matches().map_err(|_| self.exhausted())
     }
 
     /// Parses a replacement, in which `$1` and `${name}` refer to groups, and a backslash quotes the next character.
@@ -86,17 +113,20 @@ impl Regex {
     pub fn replacement(&self, text: &str) -> Result<Replacement, RegexError> {
         let (mut pieces, mut chars) = (Vec::new(), text.chars());
         while let Some(next) = chars.next() {
-            pieces.push(match next {
-                '\\' => Piece::Text(
-                    chars.next().ok_or(RegexError("the replacement ends in a backslash".into()))?.into(),
-                ),
+            let literal = match next {
+                '\\' => chars.next().ok_or(RegexError("the replacement ends in a backslash".into()))?,
                 '$' => {
                     let (group, rest) = self.reference(chars.as_str())?;
                     chars = rest.chars();
-                    Piece::Group(group)
+                    pieces.push(Piece::Group(group));
+                    continue;
                 }
-                other => Piece::Text(other.into()),
-            });
+                other => other,
+            };
+            match pieces.last_mut() {
+                Some(Piece::Text(text)) => text.push(literal),
+                _ => pieces.push(Piece::Text(literal.into())),
+            }
         }
         Ok(Replacement(pieces))
     }
@@ -104,7 +134,7 @@ impl Regex {
     /// Replaces the first match, as in `Matcher.replaceFirst`.
     ///
     /// # Errors
-    /// The match exceeds the backtracking limit.
+    /// The match exceeds the limit on its steps.
     pub fn replace_first(&self, text: &str, replacement: &Replacement) -> Result<String, RegexError> {
         let Some(found) = self.find_all(text).next().transpose()? else {
             return Ok(text.into());
@@ -114,22 +144,16 @@ impl Regex {
         Ok(result + &text[found.range().end..])
     }
 
-    /// The successive results of `Matcher.find`. An error, which is the last item, means that a match exceeds
-    /// the backtracking limit.
+    /// The successive results of `Matcher.find`. An error, which is the last item, means that all searches together
+    /// exceed the limit on their steps.
     pub fn find_all<'a>(&self, text: &'a str) -> impl Iterator<Item = Result<Match<'a>, RegexError>> {
-        let mut next = Some(0);
-        std::iter::from_fn(move || {
-            let captures =
-                self.0.anywhere.captures_from_pos(text, next.take()?).map_err(|_| self.exhausted());
-            Some(captures.transpose()?.map(Match).inspect(|found| {
-                let Range { start, end } = found.range();
-                next = if start < end {
-                    Some(end)
-                } else {
-                    text[end..].chars().next().map(|it| end + it.len_utf8())
-                };
-            }))
-        })
+        self.search(text)
+    }
+
+    /// Like [`Self::find_all`], for a caller that counts the steps.
+    #[doc(hidden)]
+    pub fn search<'a>(&self, text: &'a str) -> Search<'_, 'a> {
+        Search { regex: self, matcher: Matcher::new(&self.0.program, text), next: Some(0) }
     }
 
     /// The number of capturing groups.
@@ -145,7 +169,7 @@ impl Regex {
             let position = groups.iter().position(|group| group.as_deref() == Some(name));
             return Ok((position.ok_or_else(|| missing(name))? + 1, rest));
         }
-        match regex_syntax::group_number(text, groups.len()) {
+        match syntax::group_number(text, groups.len()) {
             Some((group, _)) if group > groups.len() => Err(missing(&group.to_string())),
             Some((group, digits)) => Ok((group, &text[digits..])),
             None => Err(RegexError(
@@ -159,15 +183,39 @@ impl Regex {
     }
 }
 
+impl Search<'_, '_> {
+    /// The work so far. A step tests one character or takes one branch.
+    pub fn steps(&self) -> usize {
+        self.matcher.steps()
+    }
+}
+
+impl<'a> Iterator for Search<'_, 'a> {
+    type Item = Result<Match<'a>, RegexError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let Ok(slots) = self.matcher.find(self.next.take()?) else {
+            return Some(Err(self.regex.exhausted()));
+        };
+        let found = Match { text: self.matcher.text(), slots: slots? };
+
+        let Range { start, end } = found.range();
+        let after_empty = || found.text[end..].chars().next().map(|skipped| end + skipped.len_utf8());
+        self.next = if start < end { Some(end) } else { after_empty() };
+        Some(Ok(found))
+    }
+}
+
 impl<'a> Match<'a> {
     /// The position in the text, in bytes.
     pub fn range(&self) -> Range<usize> {
-        self.0.get(0).map_or(0..0, |whole| whole.range())
+        self.slots[0]..self.slots[1]
     }
 
     /// The text of a group, unless it took no part in the match. Group 0 is the whole match.
     pub fn group(&self, number: usize) -> Option<&'a str> {
-        self.0.get(number).map(|group| group.as_str())
+        let [start, end] = *self.slots.as_chunks().0.get(number)?;
+        self.text.get(start..end)
     }
 
     /// The parts of the text that replaces this match.
@@ -192,75 +240,3 @@ impl PartialEq for Regex {
 }
 
 impl Eq for Regex {}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn patterns_have_javas_meaning() {
-        for (pattern, text, expected) in [
-            ("orders", "orders-1", false),
-            ("a|ab", "ab", true),
-            (r"\Qa.b\E+", "a.bb", true),
-            (r"\Qa.b", "axb", false),
-            (r"\w+", "größe", false),
-            (r"\d", "٣", false),
-            ("(?i)ok", "OK", true),
-            ("(?i)ä", "Ä", false),
-            ("(?i:[a-c])d", "BD", false),
-            (".", "\r", false),
-            ("(?s).", "\r", true),
-            (r"(?m)^a$\r\n^b$", "a\r\nb", true),
-            (r"(?m)a\r$\n", "a\r\n", false),
-            (r".*[\-\.]internal", "mm2.internal", true),
-            ("[a-z&&[^b]]+", "abc", false),
-            ("[]a-]+", "]-a", true),
-            ("[[:alpha:]]", "b", false),
-            (r"\<\p{Alpha}\P{Digit}\p{Lu}", "<a-Ä", true),
-            ("^(?!__).*$", "__consumer_offsets", false),
-            (r"(?<x>a)\k<x>\11", "aaa1", true),
-            ("a++a", "aaa", false),
-        ] {
-            assert_eq!(Regex::new(pattern).unwrap().matches(text), Ok(expected), "{pattern} on {text}");
-        }
-    }
-
-    #[test]
-    fn invalid_and_unsupported_patterns_are_rejected() {
-        for pattern in
-            ["*", "a**", "(a", "a)", "[a", "a{", "[z-a]", r"\y", r"\G", "(?x)a", "(?P<n>a)", r"\p{InGreek}"]
-        {
-            assert!(Regex::new(pattern).is_err(), "{pattern}");
-        }
-    }
-
-    #[test]
-    fn replacements_follow_javas_rules() {
-        let regex = Regex::new(r"(?<db>\w+)\.(x)?(.*)").unwrap();
-        let replace = |text| regex.replacement(text).and_then(|it| regex.replace_first("shop.orders", &it));
-        assert_eq!(replace(r"$3_${db}$2$10\$").unwrap(), "orders_shopshop0$");
-        for invalid in ["$4", "${other}", "$", "$x", "\\"] {
-            assert!(replace(invalid).is_err(), "{invalid}");
-        }
-    }
-
-    #[test]
-    fn catastrophic_backtracking_ends_in_an_error() {
-        let regex = Regex::new(r"(a|aa)+\1(?=b)").unwrap();
-        assert_ne!(regex.matches(&format!("{}cb", "a".repeat(60))), Ok(true));
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { cases: 300, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
-
-        #[test]
-        fn no_pattern_panics(pattern in r"[\[\](){}\\?*+|^$&<>,=!:a-cikpuxQEé0-2-]{0,10}") {
-            if let Ok(regex) = Regex::new(&pattern) {
-                prop_assert!(regex.matches("abc").is_ok());
-            }
-        }
-    }
-}

@@ -7,6 +7,5 @@ mod pattern;
 mod resolve;
 mod zone;
 
-pub(crate) use field::DAY_MS;
 pub use pattern::DateTimePattern;
 pub use zone::Zone;
