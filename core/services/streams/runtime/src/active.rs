@@ -11,6 +11,7 @@ use klamm_streams_core::{Io, Offer, RawRecord, Task};
 
 use crate::interrupt::Result;
 use crate::local::TaskId;
+use crate::pace::ROUND_STEPS;
 use crate::replica::Replica;
 
 /// A task yields when its output has this size, while that is still in the CPU's cache.
@@ -146,8 +147,12 @@ impl Active {
             (self.is_started, self.is_dirty) = (true, true);
             self.replica.task.start(io)?;
         }
-        let mut done = 0;
-        while done < quota && io.output.size_bytes() < OUTPUT_BYTES && self.step(io, now)? {
+        let (mut done, steps_max) = (0, self.replica.task.steps() + ROUND_STEPS);
+        while done < quota
+            && self.replica.task.steps() < steps_max
+            && io.output.size_bytes() < OUTPUT_BYTES
+            && self.step(io, now)?
+        {
             done += 1;
         }
         let task = &mut self.replica.task;

@@ -83,6 +83,12 @@ pub struct ThreadConfig {
     pub shared_store: Option<SharedStore>,
     /// Whether each consumed record is reported as an event.
     pub trace_records: bool,
+    /// Whether a panic ends only this thread, with an error.
+    #[doc(hidden)]
+    pub isolates_panics: bool,
+    /// A fault for the simulator: the thread panics once it has processed a record. It needs the Cargo feature `flaws`.
+    #[doc(hidden)]
+    pub injects_panic: bool,
     /// An injected bug.
     pub flaw: Option<Flaw>,
 }
@@ -146,6 +152,8 @@ impl ThreadConfig {
             key_prefix: Bytes::new(),
             shared_store: None,
             trace_records: false,
+            isolates_panics: false,
+            injects_panic: false,
             flaw: None,
         }
     }

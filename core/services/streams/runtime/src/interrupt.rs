@@ -15,6 +15,8 @@ pub(crate) enum Interrupt {
     Corrupt(String),
     /// Leave the group, and stop.
     Fatal(String),
+    /// The same, for a failure that the records or the topology cause. No change of the cluster ends it.
+    Recurring(String),
 }
 
 impl Interrupt {
@@ -53,7 +55,7 @@ impl From<Error> for Interrupt {
         match error.kind() {
             ErrorKind::Store(error) => error.clone().into(),
             ErrorKind::Pending(_) => Self::Rejoin(error.to_string()),
-            _ => Self::Fatal(error.to_string()),
+            _ => Self::Recurring(error.to_string()),
         }
     }
 }
@@ -66,7 +68,8 @@ impl From<UnknownCluster> for Interrupt {
 
 impl std::fmt::Display for Interrupt {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (Self::Rejoin(reason) | Self::Corrupt(reason) | Self::Fatal(reason)) = self;
+        let (Self::Rejoin(reason) | Self::Corrupt(reason) | Self::Fatal(reason) | Self::Recurring(reason)) =
+            self;
         f.write_str(reason)
     }
 }

@@ -25,6 +25,7 @@ mod interrupt;
 mod local;
 mod member;
 mod metrics;
+mod pace;
 mod query;
 mod replica;
 mod restorer;

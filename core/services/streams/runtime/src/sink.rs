@@ -209,9 +209,8 @@ fn partition(record: &OutputRecord<'_>, topics: &mut Topics) -> Result<Option<i3
 fn cannot_write(topic: &str, error: SendError) -> Interrupt {
     let reason = format!("cannot write to the topic {topic}: {error}");
     match error {
-        SendError::RecordTooLarge | SendError::NoSuchPartition | SendError::Unsupported(_) => {
-            Interrupt::Fatal(reason)
-        }
+        SendError::RecordTooLarge => Interrupt::Recurring(reason),
+        SendError::NoSuchPartition | SendError::Unsupported(_) => Interrupt::Fatal(reason),
         SendError::Refused(code) | SendError::NoMetadata(code) => Interrupt::of_code(code, reason),
         _ => Interrupt::Rejoin(reason),
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use klamm_client::group::streams::{Endpoint, EndpointPartitions};
 use klamm_client::partitioner::partition_for_key;
 use klamm_common::types::TopicPartition;
-use klamm_service::{Cx, Event, Input, Metrics, Str, Timestamp, earliest};
+use klamm_service::{Cx, Event, Input, Metrics, Str, Timestamp, earliest, isolate};
 use klamm_streams_core::{Plan, Task, Topology};
 
 use crate::config::ThreadConfig;
@@ -63,6 +63,7 @@ pub struct StreamThread {
     session: Option<Session>,
     phase: Phase,
     failure: Option<Str>,
+    is_failure_recurring: bool,
     join_at: Timestamp,
     setbacks: Setbacks,
 }
@@ -103,18 +104,28 @@ impl StreamThread {
             plan,
         };
         let (join_at, setbacks) = Default::default();
-        Ok(Self { shared, session: None, phase: Phase::Running, failure: None, join_at, setbacks })
+        Ok(Self {
+            shared,
+            session: None,
+            phase: Phase::Running,
+            failure: None,
+            is_failure_recurring: false,
+            join_at,
+            setbacks,
+        })
     }
 
     /// Gives the thread its share of an input, which [`Input::Wake`] then replaces, and lets it work.
     pub fn drive<C, R>(&mut self, cx: &mut Cx<'_, C>, input: &mut Input<R>) {
         let was_wake = matches!(input, Input::Wake);
         let is_due = self.next_deadline().is_some_and(|at| at <= cx.now.monotonic);
-        self.shared.schemas.drive(cx, input);
-        self.shared.topics.drive(cx, input);
-        if let Some(session) = &mut self.session {
-            session.drive(cx, input);
-        }
+        self.guarded(cx, |thread, cx| {
+            thread.shared.schemas.drive(cx, input);
+            thread.shared.topics.drive(cx, input);
+            if let Some(session) = &mut thread.session {
+                session.drive(cx, input);
+            }
+        });
         if is_due || !was_wake && matches!(input, Input::Wake) {
             self.advance(cx);
         }
@@ -142,6 +153,12 @@ impl StreamThread {
     /// How the thread has ended, once it has. The error says what failed, and what the operator should do.
     pub fn result(&self) -> Option<std::result::Result<(), Str>> {
         (self.phase == Phase::Stopped).then(|| self.failure.clone().map_or(Ok(()), Err))
+    }
+
+    /// Whether it has failed because of its records, its topology or a panic, and not because of the cluster.
+    #[doc(hidden)]
+    pub fn is_failure_recurring(&self) -> bool {
+        self.is_failure_recurring
     }
 
     /// Closes all connections. A thread that has not stopped ends as in a crash.
@@ -290,7 +307,28 @@ impl StreamThread {
         Ok(Waiting { id, task, store, query })
     }
 
+    /// After a panic, nothing of the session is committed: it leaves the group if it still can, and else ends as in a crash.
+    fn guarded<C>(&mut self, cx: &mut Cx<'_, C>, work: impl FnOnce(&mut Self, &mut Cx<'_, C>)) {
+        if !self.shared.config.isolates_panics {
+            return work(self, cx);
+        }
+        let Err(panic) = isolate(|| work(self, cx)) else { return };
+
+        let is_first = self.failure.is_none();
+        self.is_failure_recurring |= is_first;
+        self.failure.get_or_insert(panic.to_string().into());
+        if !is_first || isolate(|| self.on_interrupt(cx, Interrupt::Recurring(panic.to_string()))).is_err() {
+            self.phase = Phase::Stopped;
+            self.close_session(cx);
+            self.shared.queries.refuse_all();
+        }
+    }
+
     fn advance<C>(&mut self, cx: &mut Cx<'_, C>) {
+        self.guarded(cx, Self::advance_unguarded);
+    }
+
+    fn advance_unguarded<C>(&mut self, cx: &mut Cx<'_, C>) {
         if let Err(interrupt) = self.step(cx) {
             self.on_interrupt(cx, interrupt);
         }
@@ -361,6 +399,8 @@ impl StreamThread {
                 if matches!(interrupt, Interrupt::Rejoin(_)) {
                     cx.observe(Event::warn("the last commit failed").with("reason", interrupt.to_string()));
                 } else {
+                    self.is_failure_recurring |=
+                        self.failure.is_none() && matches!(interrupt, Interrupt::Recurring(_));
                     self.failure.get_or_insert(interrupt.to_string().into());
                 }
                 self.begin_stop(cx);

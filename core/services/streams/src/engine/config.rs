@@ -24,6 +24,9 @@ pub struct TaskConfig {
     pub serialization_handler: ErrorHandler,
     /// Receives the input records for which a handler returns [`Response::Continue`].
     pub dead_letter_topic: Option<Str>,
+    /// The most bytes that one record or one flush may write, and the most steps that it may take.
+    #[doc(hidden)]
+    pub step_limit: Option<usize>,
     /// An injected bug.
     pub flaw: Option<OperatorFlaw>,
 }
@@ -36,6 +39,7 @@ impl Default for TaskConfig {
             processing_handler: ErrorHandler::fail(),
             serialization_handler: ErrorHandler::fail(),
             dead_letter_topic: None,
+            step_limit: None,
             flaw: None,
         }
     }

@@ -9,6 +9,7 @@ use klamm_wire::Str;
 
 use super::failure::{self, RecordCopy};
 use super::metadata::Marks;
+use super::meter::Meter;
 use super::punctuation::Punctuations;
 use super::{AnyOperator, PunctuationType, Schedule, TaskConfig, TaskStats};
 use crate::error::{Error, Position, Result};
@@ -39,6 +40,7 @@ pub(super) struct Shared {
     pub(super) last_record_ms: i64,
     pub(super) is_caught_up: bool,
     pub(super) stats: TaskStats,
+    pub(super) meter: Meter,
     pub(super) skipped: Vec<Error>,
     /// The error that has stopped the task, kept here because a processor could ignore it.
     pub(super) failure: Option<Error>,
@@ -76,6 +78,7 @@ impl<'a> Context<'a> {
 
     /// Writes a record to a topic.
     pub(crate) fn send(&mut self, record: OutputRecord<'_>) {
+        self.shared.meter.on_written(record.key.map_or(0, <[u8]>::len) + record.value.map_or(0, <[u8]>::len));
         self.output.push(record);
     }
 
@@ -241,6 +244,7 @@ impl<'a> Context<'a> {
     }
 
     fn deliver(&mut self, child: usize, record: &mut dyn Any) -> Result<()> {
+        self.check_meter()?;
         let mut cx = self.reborrow();
         let from_child = &mut std::mem::take(&mut cx.downstream)[child - cx.node - 1..];
         let (operator, downstream) = from_child.split_first_mut().expect("a child follows its parent");

@@ -4,6 +4,7 @@ mod config;
 mod context;
 mod failure;
 pub mod metadata;
+mod meter;
 mod operator;
 mod punctuation;
 mod scratch;

@@ -124,6 +124,7 @@ impl Task {
             last_record_ms: 0,
             is_caught_up: false,
             stats: TaskStats::default(),
+            meter: Default::default(),
             skipped: Vec::new(),
             failure: None,
         };
@@ -239,6 +240,7 @@ impl Task {
         let shared = &mut self.shared;
         shared.last_record_ms = io.now_ms;
         shared.stats.processed += 1;
+        shared.meter.begin_call();
         std::mem::swap(copy, &mut shared.copy);
         if timestamp > shared.stream_time {
             self.advance(io, timestamp)?;
@@ -255,6 +257,7 @@ impl Task {
 
     /// Runs the wall-clock punctuations that are due.
     pub fn punctuate(&mut self, io: &mut Io<'_>) -> Result<()> {
+        self.shared.meter.begin_call();
         self.run_punctuations(io, PunctuationType::WallClockTime, io.now_ms)
     }
 
@@ -270,6 +273,7 @@ impl Task {
 
     /// Flushes the caches into the downstream operators and the changelogs.
     pub fn flush(&mut self, io: &mut Io<'_>) -> Result<()> {
+        self.shared.meter.begin_call();
         for node in 0..self.operators.len() {
             if !self.plan.nodes[node].stores.is_empty() {
                 let (operator, _, mut cx) = self.enter(io, node);
@@ -292,6 +296,12 @@ impl Task {
     /// Its counters.
     pub fn stats(&self) -> TaskStats {
         self.shared.stats
+    }
+
+    /// All work that its processors have reported.
+    #[doc(hidden)]
+    pub fn steps(&self) -> u64 {
+        self.shared.meter.steps
     }
 
     /// The first few errors since the last call after which a handler has continued, for the log.

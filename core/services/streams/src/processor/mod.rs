@@ -98,6 +98,12 @@ impl<'a, K: Data, V: Data> ProcessorContext<'a, K, V> {
         self.cx.report(topic, value);
     }
 
+    /// Counts work, so that the runtime ends its round in time. A step takes some nanoseconds.
+    #[doc(hidden)]
+    pub fn charge(&mut self, steps: usize) {
+        self.cx.charge(steps);
+    }
+
     /// The stores that the processor was added with, and the global stores.
     pub fn stores(&mut self) -> Stores<'_> {
         self.cx.stores(&self.cx.planned().stores, self.timestamp.unwrap_or(0))

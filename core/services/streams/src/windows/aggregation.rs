@@ -166,6 +166,7 @@ impl<K: Data, VA: Data> WindowAggregation<K, VA> {
         timestamp: i64,
     ) -> Result<()> {
         let value = value.map(|value| self.store.write_value(cx, value)).transpose()?;
+        cx.on_window_written(input.key_bytes.len() + value.as_ref().map_or(0, |value| value.len()))?;
         let mut store = self.store.windows(cx).with_headers(input.headers);
         Ok(store.put(&input.key_bytes, window, value.as_ref().map(|value| &value[..]), timestamp)?)
     }

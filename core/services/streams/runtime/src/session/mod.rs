@@ -28,6 +28,7 @@ use crate::group;
 use crate::interrupt::{Interrupt, Result};
 use crate::local::TaskId;
 use crate::member::{Member, MemberCommand, MemberEvent, Ticket};
+use crate::pace::Pace;
 use crate::restorer::Restorer;
 use crate::shared::Shared;
 use crate::sink::Sink;
@@ -64,6 +65,9 @@ pub(crate) struct Session {
     /// Empty between inputs; kept for its capacity.
     output: Output,
     quota: Quota,
+    pace: Pace,
+    /// The task before which the last round has ended early.
+    resume_at: Option<TaskId>,
     commit: Commit,
     committed_at: Timestamp,
     save_at: Timestamp,
@@ -88,6 +92,8 @@ impl Session {
             phase: Phase::Running,
             output: Output::default(),
             quota: Quota::default(),
+            pace: Pace::default(),
+            resume_at: None,
             commit: Commit::Idle,
             committed_at: now,
             save_at: now.after_ms(shared.config.checkpoint_interval_ms.into()),

@@ -6,6 +6,7 @@ use klamm_streams_core::Io;
 use super::{Phase, Session};
 use crate::active::{Active, Readiness};
 use crate::interrupt::Result;
+use crate::pace::ROUND_STEPS;
 use crate::shared::Shared;
 
 /// How often a task that another thread has locked is tried again.
@@ -45,15 +46,29 @@ impl Session {
     pub(super) fn process<C>(&mut self, cx: &mut Cx<'_, C>, shared: &mut Shared) -> Result {
         let now = cx.now.monotonic;
         self.quota.adapt(now);
-        if !self.can_process(shared) {
+        if !self.pace.may_work(now) || !self.can_process(shared) {
             return Ok(());
         }
         let (quota, mut most, mut total) = (self.quota.records, 0, 0);
+        let (first, mut omitted, mut steps) = (self.resume_at.take(), None, 0);
         self.each_task(cx, shared, |active, io| {
-            let records = active.run(io, now, quota)?;
-            (most, total) = (most.max(records), total + records);
+            let (id, before) = (active.replica.id, active.replica.task.steps());
+            if steps >= ROUND_STEPS {
+                omitted.get_or_insert(id);
+            } else if first <= Some(id) {
+                let records = active.run(io, now, quota)?;
+                (most, total) = (most.max(records), total + records);
+                steps += active.replica.task.steps() - before;
+            }
             Ok(())
         })?;
+        if cfg!(feature = "flaws") && shared.config.injects_panic && total > 0 {
+            // This skips the panic hook, which would print a message.
+            std::panic::resume_unwind(Box::new("an injected panic"));
+        }
+
+        self.resume_at = omitted;
+        self.pace.on_round(steps);
         shared.counters.processed += total as u64;
         self.quota.last_round = (most > 0).then_some((now, most));
         Ok(())
@@ -104,7 +119,7 @@ impl Session {
         let work_at = earliest(operators_at.chain([ready_at])).filter(|_| self.can_process(shared));
         let pending = self.pending.values().map(|it| if it.wipe.is_some() { 0 } else { LOCK_RETRY_MS });
         self.wake_at = earliest([
-            work_at,
+            work_at.map(|at| self.pace.delay(at)),
             // The next input measures the round.
             self.quota.last_round.map(|_| now),
             pending.min().map(|wait_ms| now.after_ms(wait_ms)),

@@ -10,6 +10,7 @@ use klamm_streams_core::{OutputRecord, Topology};
 
 use crate::config::ThreadConfig;
 use crate::interrupt::Result;
+use crate::pace::Pace;
 use crate::schemas::Schemas;
 use feed::Feed;
 use tasks::Tasks;
@@ -40,6 +41,7 @@ pub struct TransientRun {
     /// Set while the record caches may hold updates.
     flush_at: Option<Timestamp>,
     work_at: Option<Timestamp>,
+    pace: Pace,
 }
 
 impl TransientRun {
@@ -63,7 +65,15 @@ impl TransientRun {
         let tasks = Tasks::open(cx, config, &plan, partitions, &schemas).map_err(|it| it.to_string())?;
         let feed = Feed::open(cx, config, tasks.sources(), extent).map_err(|it| it.to_string())?;
         let flush_interval_ms = config.commit_interval();
-        Ok(Self { feed, tasks, schemas, flush_interval_ms, flush_at: None, work_at: None })
+        Ok(Self {
+            feed,
+            tasks,
+            schemas,
+            flush_interval_ms,
+            flush_at: None,
+            work_at: None,
+            pace: Pace::default(),
+        })
     }
 
     /// Takes its share of an input, which [`Input::Wake`] then replaces.
@@ -92,7 +102,7 @@ impl TransientRun {
     /// When [`TransientRun::work`] has something to do. An owner that has no room for output ignores it, which stops the
     /// fetches.
     pub fn work_at(&self) -> Option<Timestamp> {
-        self.work_at
+        self.work_at.map(|at| self.pace.delay(at))
     }
 
     /// Processes some records. `emit` gets each record for a sink topic, with the partition of the task that has written it.
@@ -129,6 +139,9 @@ impl TransientRun {
 
     fn round<C>(&mut self, cx: &mut Cx<'_, C>, emit: &mut dyn FnMut(i32, OutputRecord<'_>)) -> Result {
         let now = cx.now.monotonic;
+        if !self.pace.may_work(now) {
+            return Ok(());
+        }
         let mut round = self.tasks.round(cx, &self.schemas, emit);
         let mut records = 0;
         while records < ROUND_RECORDS
@@ -147,6 +160,7 @@ impl TransientRun {
         if self.flush_at.take_if(|at| is_caught_up || must_spill || *at <= now).is_some() {
             round.flush()?;
         }
+        self.pace.on_round(round.steps);
         if must_spill {
             self.tasks.spill(cx)?;
         }

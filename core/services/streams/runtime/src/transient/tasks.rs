@@ -12,6 +12,7 @@ use klamm_streams_core::{
 use crate::config::ThreadConfig;
 use crate::interrupt::{Interrupt, Result};
 use crate::local::TaskId;
+use crate::pace::ROUND_STEPS;
 use crate::schemas::Schemas;
 
 /// A round ends when it has emitted this much.
@@ -46,6 +47,7 @@ pub(super) struct Tasks {
     internal: BTreeMap<Str, Destination>,
     /// Empty between records; kept for its capacity.
     output: Output,
+    step_limit: Option<usize>,
     pub(super) has_spilled: bool,
 }
 
@@ -89,7 +91,7 @@ impl Tasks {
             (io.partition_counts, io.resources) = (&counts, schemas);
             task.start(&mut io)?;
         }
-        Ok(Self { tasks, counts, internal, output, has_spilled: false })
+        Ok(Self { tasks, counts, internal, output, step_limit: config.task.step_limit, has_spilled: false })
     }
 
     pub(super) fn sources(&self) -> Vec<Source> {
@@ -114,7 +116,7 @@ impl Tasks {
         schemas: &'a Schemas,
         emit: &'a mut dyn FnMut(i32, OutputRecord<'_>),
     ) -> Round<'a> {
-        Round { all: self, disk: cx.store, now_ms: cx.now.wall_ms, schemas, emit, emitted_bytes: 0 }
+        Round { all: self, disk: cx.store, now_ms: cx.now.wall_ms, schemas, emit, emitted_bytes: 0, steps: 0 }
     }
 
     /// The record caches must be flushed.
@@ -151,11 +153,12 @@ pub(super) struct Round<'a> {
     schemas: &'a Schemas,
     emit: &'a mut dyn FnMut(i32, OutputRecord<'_>),
     emitted_bytes: usize,
+    pub(super) steps: u64,
 }
 
 impl Round<'_> {
     pub(super) fn is_full(&self) -> bool {
-        self.emitted_bytes >= ROUND_BYTES
+        self.emitted_bytes >= ROUND_BYTES || self.steps >= ROUND_STEPS
     }
 
     pub(super) fn must_spill(&self) -> bool {
@@ -209,7 +212,11 @@ impl Round<'_> {
         let Tasks { tasks, counts, output, .. } = &mut *self.all;
         let mut io = Io::new(self.disk, output, self.now_ms);
         (io.partition_counts, io.resources) = (counts, self.schemas);
-        Ok(call(&mut tasks[index].1, &mut io)?)
+        let task = &mut tasks[index].1;
+        let before = task.steps();
+        let result = call(task, &mut io);
+        self.steps += task.steps() - before;
+        Ok(result?)
     }
 
     /// Takes the output of a task to the owner and to other tasks, and then theirs.
@@ -217,11 +224,14 @@ impl Round<'_> {
         if self.all.output.is_empty() {
             return Ok(());
         }
+        let (steps_before, mut routed_bytes) = (self.steps, 0);
         let (mut next, mut later) = (Some((task, std::mem::take(&mut self.all.output))), VecDeque::new());
         while let Some((task, mut output)) = next {
             for record in output.iter() {
                 if let Some(port) = self.route(task, record) {
                     self.repartition(port, &record)?;
+                    routed_bytes += self.all.output.size_bytes();
+                    self.check_limit(routed_bytes.max((self.steps - steps_before) as usize))?;
                     if !self.all.output.is_empty() {
                         later.push_back((port.task, std::mem::take(&mut self.all.output)));
                     }
@@ -231,6 +241,16 @@ impl Round<'_> {
             (self.all.output, next) = (output, later.pop_front());
         }
         Ok(())
+    }
+
+    /// The limit of a task also holds for all tasks together that one record passes through.
+    fn check_limit(&self, used: usize) -> Result {
+        match self.all.step_limit.filter(|limit| used > *limit) {
+            Some(limit) => Err(Interrupt::Fatal(format!(
+                "the results of one record need more than the limit of {limit} bytes or steps"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// The input that a record is for. Any other record is emitted or dropped.
