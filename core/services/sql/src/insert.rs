@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use klamm_schema::Value;
-use klamm_sql_expr::FixedContext;
+use klamm_sql_expr::{Budget, FixedContext};
 use klamm_sql_formats::{Format, FormatKind, Layout, RowCodec};
 use klamm_sql_syntax::{InsertValues, Name, SqlError, SqlType, StructField};
 use klamm_streams_core::{Codec, SerdeContext};
@@ -84,13 +84,13 @@ pub(crate) fn values(
     }
     // ROWTIME follows the columns.
     let (mut row, mut seen) = (vec![Value::Null; all.len() + 1], BTreeSet::new());
-    let cx = &mut FixedContext::new(facts.now_ms, facts.seed);
+    let (cx, budget) = (&mut FixedContext::new(facts.now_ms, facts.seed), Budget::default());
     for (name, expr) in names.iter().zip(&insert.values) {
         let (index, ty) = find(target, name).map_err(|error| error.or_at(name.span).or_at(expr.span))?;
         if !seen.insert(index) {
             return Err(SqlError::at(name.span, format!("The column {} is listed twice", name.text)));
         }
-        row[index] = with_compiler(settings, |compiler| compiler.constant(expr, ty, cx))?;
+        row[index] = with_compiler(settings, |compiler| compiler.constant_within(expr, ty, &budget, cx))?;
     }
     let timestamp = row.pop().unwrap_or_default();
     assemble(target, row, &timestamp).map_err(|error| error.or_at(insert.target.span))

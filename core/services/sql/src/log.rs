@@ -17,6 +17,11 @@ const KINDS: [&str; 5] = [
     "kafkaStreamsError",
 ];
 
+/// What one record may cause through joins and windows, as a multiple of the memory for the state of the query.
+const STEP_FACTOR: usize = 8;
+/// That limit with the default memory. A smaller memory does not lower it, because state can go to the disk and results cannot.
+const STEP_LIMIT_MIN: usize = 256 << 20;
+
 /// Where queries report the records that they skip and the expressions that fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProcessingLog {
@@ -79,6 +84,8 @@ impl ProcessingLog {
     ) -> TaskConfig {
         let (log, query_id) = (self.clone(), query_id.to_owned());
         let handler = ErrorHandler::new(move |failure| match &log.topic {
+            // The state of the operators may be inconsistent.
+            _ if matches!(failure.error.kind(), ErrorKind::Panic(_)) => Response::Fail,
             Some(topic) => Response::Report(topic.clone(), log.describe(&query_id, failure)),
             None => Response::Continue,
         });
@@ -86,6 +93,7 @@ impl ProcessingLog {
             if settings.flag(FAIL_ON_DESERIALIZATION) { ErrorHandler::fail() } else { handler.clone() };
         config.serialization_handler = handler.clone();
         config.processing_handler = handler;
+        config.step_limit = Some(config.budget.memory_bytes.saturating_mul(STEP_FACTOR).max(STEP_LIMIT_MIN));
         config
     }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use klamm_schema::Value;
-use klamm_sql_expr::{Compiler, FixedContext, parse_timestamp};
+use klamm_sql_expr::{Budget, Compiler, FixedContext, parse_timestamp};
 use klamm_sql_syntax::{CompareOp, Expr, ExprKind, Literal, LogicalOp, SqlType};
 use klamm_streams_core::SerdeContext;
 
@@ -30,7 +30,7 @@ pub(super) fn narrow(
 ) {
     let columns: Vec<_> = query.source.key_columns().collect();
     let patterns = with_compiler(&query.settings, |compiler| {
-        Lookups { columns: &columns, compiler, facts }.patterns(filter)
+        Lookups { columns: &columns, compiler, facts, budget: Budget::default() }.patterns(filter)
     });
     let keys: Option<Vec<Vec<_>>> =
         patterns.into_iter().map(|pattern| pattern.into_iter().collect()).collect();
@@ -49,6 +49,8 @@ struct Lookups<'a> {
     columns: &'a [&'a Column],
     compiler: &'a Compiler<'a>,
     facts: &'a Facts,
+    /// For all constants together. One that fails leaves the key open.
+    budget: Budget,
 }
 
 impl Lookups<'_> {
@@ -79,7 +81,8 @@ impl Lookups<'_> {
         let (_, name) = column.as_column()?;
         let index = self.columns.iter().position(|column| column.name == name)?;
         let cx = &mut FixedContext::new(self.facts.now_ms, self.facts.seed);
-        let value = self.compiler.constant(constant, &self.columns[index].ty, cx).ok()?;
+        let value =
+            self.compiler.constant_within(constant, &self.columns[index].ty, &self.budget, cx).ok()?;
         let mut pattern = vec![None; self.columns.len()];
         // Zero equals a key with either sign.
         pattern[index] = Some(value).filter(|value| *value != Value::Float64(0.0));

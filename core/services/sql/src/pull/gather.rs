@@ -4,21 +4,29 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use klamm_schema::Value;
-use klamm_sql_expr::{Context, EvalError, FixedContext, compare};
+use klamm_sql_expr::{Budget, Context, EvalError, FixedContext, Size, compare};
 use klamm_sql_syntax::SqlError;
 use klamm_streams_core::{Record, SerdeContext, Window};
 
 use super::PullQuery;
+use crate::log::ProcessingLog;
 use crate::push::unreadable;
-use crate::query::{Aggregate, Input, Order};
+use crate::query::{Aggregate, Input, Order, Step};
 use crate::run::{self, Functions, Host, Key, Row, encoding};
 use crate::settings::PULL_ROWS_MAX;
+
+/// The rows and groups that wait for the end of the input.
+const HELD_BYTES_MAX: usize = 256 << 20;
+/// The work after which the caller should let others have their turn. This is some milliseconds.
+const TURN_STEPS: usize = 1_000_000;
+/// The errors that wait for the caller to log them.
+const ERRORS_MAX: usize = 1_000;
 
 /// Filters, aggregates, sorts and limits the input of a [`PullQuery`], which may arrive in any order.
 #[derive(Clone, Debug)]
 pub struct Gatherer {
     query: PullQuery,
-    host: Quiet,
+    host: Collecting,
     /// The key and the state of each group.
     groups: BTreeMap<Vec<u8>, (Row, Row)>,
     rows: Vec<Row>,
@@ -26,16 +34,26 @@ pub struct Gatherer {
     remaining: usize,
     /// The most rows or groups that may wait for the end of the input.
     held_max: usize,
+    row_bytes: usize,
+    group_bytes: usize,
+    /// The work since [`Self::end_turn`] was last true.
+    steps: usize,
+    /// Whether the groups are being turned into rows.
+    is_finishing: bool,
 }
 
 impl Gatherer {
     pub(super) fn new(query: PullQuery, now_ms: i64, seed: u64) -> Self {
         Self {
-            host: Quiet(FixedContext::new(now_ms, seed)),
+            host: Collecting(FixedContext::new(now_ms, seed)),
             groups: BTreeMap::new(),
             rows: Vec::new(),
             remaining: query.limit.map_or(usize::MAX, |limit| limit as usize),
             held_max: query.settings.number(PULL_ROWS_MAX).map_or(usize::MAX, |rows| rows as usize),
+            row_bytes: 0,
+            group_bytes: 0,
+            steps: 0,
+            is_finishing: false,
             query,
         }
     }
@@ -65,12 +83,15 @@ impl Gatherer {
         let row = encoding::read_row(value).map_err(unreadable)?;
         let mut record = Record::new(Some(key.map_err(unreadable)?), Some(row), timestamp);
         if let Input::Aggregate(_) = maintainer.root.input {
-            run::apply_all(&maintainer.root.steps, &mut self.host, &mut record);
+            // The query that maintains the table has logged these errors.
+            let logged = self.host.0.errors.len();
+            self.host.apply_all(&maintainer.root.steps, &mut self.steps, &mut record);
+            self.host.0.errors.truncate(logged);
         }
         // A row from before the query was replaced lacks the columns that have been added.
         let width = self.query.source.columns.len() - self.query.source.key_columns().count();
         record.value.iter_mut().for_each(|row| row.resize(width, Value::Null));
-        let passes = run::apply_all(&self.query.scan().steps, &mut self.host, &mut record);
+        let passes = self.host.apply_all(&self.query.scan().steps, &mut self.steps, &mut record);
         record.value.filter(|_| passes).map_or(Ok(()), |row| self.add(row))
     }
 
@@ -99,21 +120,75 @@ impl Gatherer {
 
     /// The rows that have not been taken, at the end of the input.
     pub fn finish(mut self) -> Vec<Vec<Value>> {
-        let plan = self.query.plan.clone();
-        if let Input::Aggregate(aggregate) = &plan.root.input {
-            if aggregate.key_width == 0 && self.groups.is_empty() {
-                self.groups
-                    .insert(Vec::new(), (Vec::new(), Functions(aggregate.functions.clone()).initial()));
-            }
-            for (key, state) in std::mem::take(&mut self.groups).into_values() {
-                let mut record = Record::new(Some(Key::new(key)), Some(state), 0);
-                run::apply_all(&plan.root.steps, &mut self.host, &mut record);
-                self.rows.extend(record.value);
+        while self.finish_group() {}
+        self.sort();
+        let width = self.query.plan.columns.len();
+        self.rows.iter_mut().for_each(|row| row.truncate(width));
+        self.rows
+    }
+
+    /// Does the work of [`Self::finish`] up to the end of a turn, and returns whether it is done.
+    ///
+    /// # Errors
+    /// The rows need too much memory.
+    #[doc(hidden)]
+    pub fn prepare_finish(&mut self) -> Result<bool, SqlError> {
+        while self.finish_group() {
+            self.check_memory()?;
+            if self.end_turn() {
+                return Ok(false);
             }
         }
-        self.sort();
-        self.rows.iter_mut().for_each(|row| row.truncate(plan.columns.len()));
-        self.rows
+        Ok(true)
+    }
+
+    /// Whether it has worked for so long that the caller should continue later.
+    #[doc(hidden)]
+    pub fn end_turn(&mut self) -> bool {
+        let is_over = self.steps >= TURN_STEPS || self.host.0.errors.len() >= ERRORS_MAX;
+        if is_over {
+            self.steps = 0;
+        }
+        is_over
+    }
+
+    /// The entries for the processing log since the last call.
+    #[doc(hidden)]
+    pub fn take_log_entries(&mut self, query_id: &str) -> Vec<Vec<u8>> {
+        let FixedContext { now_ms, errors, .. } = &mut self.host.0;
+        errors
+            .drain(..)
+            .map(|error| ProcessingLog::processing_error(query_id, error.message(), *now_ms))
+            .collect()
+    }
+
+    /// Turns a group into a row, unless none is left.
+    fn finish_group(&mut self) -> bool {
+        let Input::Aggregate(aggregate) = &self.query.plan.root.input else { return false };
+        let is_first = !std::mem::replace(&mut self.is_finishing, true);
+        let only = (is_first && aggregate.key_width == 0 && self.groups.is_empty())
+            .then(|| (Vec::new(), Functions(aggregate.functions.clone()).initial()));
+        let Some((key, state)) = only.or_else(|| Some(self.groups.pop_first()?.1)) else { return false };
+        self.group_bytes = self.group_bytes.saturating_sub(Size::of_all(&state).bytes);
+
+        let mut record = Record::new(Some(Key::new(key)), Some(state), 0);
+        self.host.apply_all(&self.query.plan.root.steps, &mut self.steps, &mut record);
+        self.row_bytes += Size::of_all(record.value.iter().flatten()).bytes;
+        self.rows.extend(record.value);
+        true
+    }
+
+    fn check_memory(&mut self) -> Result<(), SqlError> {
+        if self.row_bytes + self.group_bytes > HELD_BYTES_MAX {
+            self.sort();
+        }
+        if self.row_bytes + self.group_bytes > HELD_BYTES_MAX {
+            let reason = format!("The query sorts or groups more than the limit of {HELD_BYTES_MAX} bytes");
+            return Err(
+                SqlError::new(reason).with_hint("Add a WHERE or LIMIT clause, or select fewer columns.")
+            );
+        }
+        Ok(())
     }
 
     fn is_streaming(&self) -> bool {
@@ -122,8 +197,12 @@ impl Gatherer {
 
     fn add(&mut self, row: Row) -> Result<(), SqlError> {
         if let Input::Aggregate(aggregate) = &self.query.plan.root.input {
-            add_to_group(&mut self.groups, aggregate, row)?;
+            let (before, after) = add_to_group(&mut self.groups, aggregate, row)?;
+            self.group_bytes = self.group_bytes + after - before;
+            self.steps += after / Budget::STEP_BYTES;
         } else {
+            let size = Size::of_all(&row);
+            (self.row_bytes, self.steps) = (self.row_bytes + size.bytes, self.steps + size.steps);
             self.rows.push(row);
         }
         if self.is_streaming() {
@@ -136,7 +215,7 @@ impl Gatherer {
             let error = SqlError::new(format!("The query sorts or groups more than {} rows", self.held_max));
             return Err(error.with_hint(format!("Add a WHERE or LIMIT clause, or raise {PULL_ROWS_MAX}.")));
         }
-        Ok(())
+        self.check_memory()
     }
 
     /// Sorts the rows, and keeps those within LIMIT.
@@ -149,23 +228,30 @@ impl Gatherer {
                 .find(|ordering| ordering.is_ne())
                 .unwrap_or(Ordering::Equal)
         });
-        self.rows.truncate(self.remaining);
+        let dropped = self.rows.drain(self.remaining.min(self.rows.len())..);
+        self.row_bytes -= dropped.map(|row| Size::of_all(&row).bytes).sum::<usize>();
     }
 }
 
+/// Returns the memory of the group before and after. Only a new group counts its key.
 fn add_to_group(
     groups: &mut BTreeMap<Vec<u8>, (Row, Row)>,
     aggregate: &Aggregate,
     mut row: Row,
-) -> Result<(), SqlError> {
-    let Some(key) = run::take_group(&mut row, aggregate.key_width) else { return Ok(()) };
-    let functions = Functions(aggregate.functions.clone());
-    let (_, state) =
-        groups.entry(Key::bytes(&key.values)).or_insert_with(|| (key.values, functions.initial()));
+) -> Result<(usize, usize), SqlError> {
+    let Some(key) = run::take_group(&mut row, aggregate.key_width) else { return Ok((0, 0)) };
+    let (functions, mut key_bytes) = (Functions(aggregate.functions.clone()), None);
+    let (_, state) = groups.entry(Key::bytes(&key.values)).or_insert_with(|| {
+        key_bytes = Some(2 * Size::of_all(&key.values).bytes);
+        (key.values, functions.initial())
+    });
+
+    let before = if key_bytes.is_some() { 0 } else { Size::of_all(&*state).bytes };
     *state = functions.add(&row, std::mem::take(state));
-    functions
-        .failure(state)
-        .map_or(Ok(()), |reason| Err(SqlError::new(format!("An aggregate function has failed: {reason}"))))
+    match functions.failure(state) {
+        Some(reason) => Err(SqlError::new(format!("An aggregate function has failed: {reason}"))),
+        None => Ok((before, Size::of_all(&*state).bytes + key_bytes.unwrap_or(0))),
+    }
 }
 
 fn ordering(a: &Value, b: &Value, order: Order) -> Ordering {
@@ -176,11 +262,21 @@ fn ordering(a: &Value, b: &Value, order: Order) -> Ordering {
     if is_reversed { ordering.reverse() } else { ordering }
 }
 
-/// A host without a processing log.
+/// A host that keeps the errors for the caller.
 #[derive(Clone, Debug)]
-struct Quiet(FixedContext);
+struct Collecting(FixedContext);
 
-impl Context for Quiet {
+impl Collecting {
+    /// Adds the work to `total`.
+    fn apply_all(&mut self, steps: &[Step], total: &mut usize, record: &mut Record<Key, Row>) -> bool {
+        let budget = Budget::default();
+        let passes = run::apply_all(steps, self, &budget, record);
+        *total += budget.steps();
+        passes
+    }
+}
+
+impl Context for Collecting {
     fn now_ms(&self) -> i64 {
         self.0.now_ms
     }
@@ -189,7 +285,12 @@ impl Context for Quiet {
         self.0.random_bits()
     }
 
-    fn report(&mut self, _: EvalError) {}
+    /// A caller that takes the errors after each turn loses none.
+    fn report(&mut self, error: EvalError) {
+        if self.0.errors.len() <= 3 * ERRORS_MAX {
+            self.0.report(error);
+        }
+    }
 }
 
-impl Host for Quiet {}
+impl Host for Collecting {}

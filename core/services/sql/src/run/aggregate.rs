@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use klamm_schema::Value;
-use klamm_sql_expr::{CompiledAggregate, Context, EvalError, FixedContext};
+use klamm_sql_expr::{CompiledAggregate, Context, EvalError, FixedContext, Size};
 use klamm_sql_syntax::{SqlError, WindowKind};
 use klamm_streams_core::{
     EmitStrategy, Grouped, KGroupedStream, KStream, KTable, Materialized, Repartitioned, Serde, SerdeError,
@@ -13,6 +13,9 @@ use klamm_streams_core::{
 use super::serdes::row_serde;
 use super::{AGGREGATE_STORE, Builder, Flow, Key, Row, duration, encoding, internal_key_serde, take_group};
 use crate::query::{Aggregate, Node, Step, Windows};
+
+/// The state of one group. It is read and written for each of its records.
+const STATE_BYTES_MAX: usize = 64 << 20;
 
 /// The aggregate functions of a query. Their state is a row with one value for each.
 ///
@@ -51,9 +54,18 @@ impl Functions {
     ) -> Row {
         // The arguments are already evaluated, so nothing reads the clock or reports.
         let cx = &mut FixedContext::new(0, 0);
-        if let Err(error) =
-            self.0.iter().zip(&mut state).try_for_each(|(function, state)| call(function, state, cx))
-        {
+        let mut bytes = 0;
+        let update = |(function, state): (&CompiledAggregate, &mut Value)| {
+            call(function, state, cx)?;
+            bytes += Size::of(state).bytes;
+            if bytes > STATE_BYTES_MAX {
+                let reason =
+                    format!("the state of a group needs more than the limit of {STATE_BYTES_MAX} bytes");
+                return Err(EvalError::new(reason));
+            }
+            Ok(())
+        };
+        if let Err(error) = self.0.iter().zip(&mut state).try_for_each(update) {
             state.push(Value::String(error.message().into()));
         }
         state

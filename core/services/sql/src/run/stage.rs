@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use klamm_common::rng::Rng;
-use klamm_sql_expr::{Context, EvalError};
+use klamm_sql_expr::{Budget, Context, EvalError};
 use klamm_streams_core::{Processor, ProcessorContext, Record, Result};
 use klamm_wire::Str;
 
@@ -42,11 +42,11 @@ impl Processor<Key, Row> for Stage {
     type Value = Row;
 
     fn process(&mut self, cx: &mut ProcessorContext<'_, Key, Row>, record: Record<Key, Row>) -> Result<()> {
-        steps::run(
-            &self.steps,
-            &mut InTask { cx, surroundings: &mut self.surroundings, reports: true },
-            record,
-        )
+        let (host, budget) =
+            (&mut InTask { cx, surroundings: &mut self.surroundings, reports: true }, Budget::default());
+        let result = steps::run(&self.steps, host, &budget, record);
+        cx.charge(budget.steps());
+        result
     }
 }
 
@@ -63,13 +63,13 @@ impl Processor<Key, Update> for Stage {
         let (new, old) = update.value.take().unwrap_or_default();
         let host = &mut InTask { cx, surroundings: &mut self.surroundings, reports: true };
         let mut record = update.with_value(new);
-        if !steps::apply_all(&self.steps, host, &mut record) {
+        if !host.apply_all(&self.steps, &mut record) {
             return Ok(());
         }
         if record.value.is_none() {
             host.reports = false;
             let mut previous = record.clone().with_value(old);
-            if !steps::apply_all(&self.steps, host, &mut previous) || previous.value.is_none() {
+            if !host.apply_all(&self.steps, &mut previous) || previous.value.is_none() {
                 return Ok(());
             }
         }
@@ -81,6 +81,15 @@ struct InTask<'a, 'b> {
     cx: &'a mut ProcessorContext<'b, Key, Row>,
     surroundings: &'a mut Surroundings,
     reports: bool,
+}
+
+impl InTask<'_, '_> {
+    fn apply_all(&mut self, steps: &[Step], record: &mut Record<Key, Row>) -> bool {
+        let budget = Budget::default();
+        let passes = steps::apply_all(steps, self, &budget, record);
+        self.cx.charge(budget.steps());
+        passes
+    }
 }
 
 impl Context for InTask<'_, '_> {

@@ -2,7 +2,7 @@
 
 use klamm_client::producer::Header;
 use klamm_schema::Value;
-use klamm_sql_expr::{Compiled, CompiledTableFunction, Context, EvalError, FixedContext};
+use klamm_sql_expr::{Budget, Compiled, CompiledTableFunction, Context, EvalError, FixedContext};
 use klamm_streams_core::{Record, Result};
 
 use super::{Key, Row};
@@ -22,12 +22,17 @@ pub(super) trait Emitter: Host {
     fn emit(&mut self, record: Record<Key, Row>) -> Result<()>;
 }
 
-pub(super) fn run(steps: &[Step], host: &mut impl Emitter, mut record: Record<Key, Row>) -> Result<()> {
+pub(super) fn run(
+    steps: &[Step],
+    host: &mut impl Emitter,
+    budget: &Budget,
+    mut record: Record<Key, Row>,
+) -> Result<()> {
     for (index, step) in steps.iter().enumerate() {
         if let Step::Explode { functions, kept } = step {
-            return explode((functions, kept), &steps[index + 1..], host, record);
+            return explode((functions, kept), &steps[index + 1..], host, budget, record);
         }
-        if !apply(step, host, &mut record) {
+        if !apply(step, host, budget, &mut record) {
             return Ok(());
         }
     }
@@ -35,21 +40,31 @@ pub(super) fn run(steps: &[Step], host: &mut impl Emitter, mut record: Record<Ke
 }
 
 /// Runs steps that give at most one record, and returns whether they do.
-pub(crate) fn apply_all(steps: &[Step], host: &mut dyn Host, record: &mut Record<Key, Row>) -> bool {
-    steps.iter().all(|step| apply(step, host, record))
+pub(crate) fn apply_all(
+    steps: &[Step],
+    host: &mut dyn Host,
+    budget: &Budget,
+    record: &mut Record<Key, Row>,
+) -> bool {
+    steps.iter().all(|step| apply(step, host, budget, record))
 }
 
 /// Returns whether the record continues.
-fn apply(step: &Step, host: &mut dyn Host, record: &mut Record<Key, Row>) -> bool {
+fn apply(step: &Step, host: &mut dyn Host, budget: &Budget, record: &mut Record<Key, Row>) -> bool {
     match step {
         Step::NullKey(layout) => drop(record.key.take_if(|key| layout.is_null(&key.values))),
         Step::NullRow(layout) => drop(record.value.take_if(|row| layout.is_null(row))),
         Step::NullJoinKey => drop(record.key.take_if(|key| key.values.iter().all(Value::is_null))),
-        Step::Where(predicate) => return record.value.as_ref().is_some_and(|row| predicate.test(row, host)),
-        Step::Keep(predicate) => drop(record.value.take_if(|row| !predicate.test(row, host))),
+        Step::Where(predicate) => {
+            return record.value.as_ref().is_some_and(|row| predicate.test_within(row, budget, host));
+        }
+        Step::Keep(predicate) => drop(record.value.take_if(|row| !predicate.test_within(row, budget, host))),
         Step::Prefilter(predicate) => {
             return record.value.as_ref().is_some_and(|row| {
-                !matches!(predicate.try_eval(row, &mut FixedContext::new(0, 0)), Ok(Value::Boolean(false)))
+                !matches!(
+                    predicate.try_eval_within(row, budget, &mut FixedContext::new(0, 0)),
+                    Ok(Value::Boolean(false))
+                )
             });
         }
         Step::RequireRow => return record.value.is_some(),
@@ -59,19 +74,20 @@ fn apply(step: &Step, host: &mut dyn Host, record: &mut Record<Key, Row>) -> boo
                 record.value = Some(row);
             }
         }
-        Step::Rekey { parts, key_width } => rekey(parts, *key_width, host, record),
-        Step::Group(width) => return group(*width, host, record),
+        Step::Rekey { parts, key_width } => rekey(parts, *key_width, host, budget, record),
+        Step::Group(width) => return group(*width, host, budget, record),
         Step::Results(functions) => {
             let states = record.value.iter_mut().flatten();
             states.zip(functions.iter()).for_each(|(state, function)| *state = function.result(state));
         }
         Step::Project(projection) => {
-            record.value = record.value.take().map(|row| project(projection, host, record.key.as_ref(), row));
+            record.value =
+                record.value.take().map(|row| project(projection, host, budget, record.key.as_ref(), row));
         }
         Step::Timestamp(rule) => match rule.extract(record) {
             Ok(timestamp) => record.timestamp = timestamp,
             Err(reason) => {
-                host.report(EvalError::new(reason));
+                budget.report(host, EvalError::new(reason));
                 return false;
             }
         },
@@ -107,11 +123,21 @@ fn key_value(key: Option<&Key>, index: usize) -> Value {
     key.and_then(|key| key.values.get(index)).cloned().unwrap_or_default()
 }
 
-fn project(projection: &Projection, host: &mut dyn Host, key: Option<&Key>, mut row: Row) -> Row {
+fn project(
+    projection: &Projection,
+    host: &mut dyn Host,
+    budget: &Budget,
+    key: Option<&Key>,
+    mut row: Row,
+) -> Row {
     let mut value = |output: &Output, row: &mut Row| match output {
-        Output::Key(index) => key_value(key, *index),
+        Output::Key(index) => {
+            let value = key.and_then(|key| key.values.get(*index));
+            let counted = budget.copy(value).map_err(|error| budget.report(host, error));
+            value.filter(|_| counted.is_ok()).cloned().unwrap_or_default()
+        }
         Output::Move(index) => std::mem::take(&mut row[*index]),
-        Output::Compute(expr) => expr.eval(row, host),
+        Output::Compute(expr) => expr.eval_within(row, budget, host),
     };
     if !projection.is_in_place {
         return projection.outputs.iter().map(|output| value(output, &mut row)).collect();
@@ -123,18 +149,25 @@ fn project(projection: &Projection, host: &mut dyn Host, key: Option<&Key>, mut 
     row
 }
 
-fn rekey(parts: &[Compiled], key_width: Option<usize>, host: &mut dyn Host, record: &mut Record<Key, Row>) {
+fn rekey(
+    parts: &[Compiled],
+    key_width: Option<usize>,
+    host: &mut dyn Host,
+    budget: &Budget,
+    record: &mut Record<Key, Row>,
+) {
     let old_key =
         key_width.map(|width| record.key.take().map_or_else(|| vec![Value::Null; width], |key| key.values));
     let input = old_key.as_ref().or(record.value.as_ref());
-    let values = parts.iter().map(|part| input.map_or(Value::Null, |input| part.eval(input, host)));
+    let values =
+        parts.iter().map(|part| input.map_or(Value::Null, |input| part.eval_within(input, budget, host)));
     record.key = Some(Key::new(values.collect()));
 }
 
-fn group(width: usize, host: &mut dyn Host, record: &mut Record<Key, Row>) -> bool {
+fn group(width: usize, host: &mut dyn Host, budget: &Budget, record: &mut Record<Key, Row>) -> bool {
     record.key = record.value.as_mut().and_then(|row| take_group(row, width));
     if record.key.is_none() && record.value.is_some() {
-        host.report(EvalError::new("a GROUP BY expression is NULL, so the row is not aggregated"));
+        budget.report(host, EvalError::new("a GROUP BY expression is NULL, so the row is not aggregated"));
     }
     record.key.is_some()
 }
@@ -151,15 +184,24 @@ fn explode(
     (functions, kept): (&[CompiledTableFunction], &[bool]),
     rest: &[Step],
     host: &mut impl Emitter,
+    budget: &Budget,
     mut record: Record<Key, Row>,
 ) -> Result<()> {
     let Some(mut row) = record.value.take() else { return Ok(()) };
     let mut results: Vec<_> =
-        functions.iter().map(|function| function.eval(&row, host).into_iter()).collect();
+        functions.iter().map(|function| function.eval_within(&row, budget, host).into_iter()).collect();
     row.iter_mut().zip(kept).filter(|(_, is_kept)| !**is_kept).for_each(|(value, _)| *value = Value::Null);
-    for _ in 0..results.iter().map(ExactSizeIterator::len).max().unwrap_or(0) {
+    let count = results.iter().map(ExactSizeIterator::len).max().unwrap_or(0);
+    for done in 0..count {
+        if let Err(error) = budget.copy(row.iter().chain(record.key.iter().flat_map(|key| &key.values))) {
+            host.report(EvalError::new(format!(
+                "{error}, so {} of its {count} rows are missing",
+                count - done
+            )));
+            break;
+        }
         let added = results.iter_mut().map(|values| values.next().unwrap_or_default());
-        run(rest, host, record.clone().with_value(Some(row.iter().cloned().chain(added).collect())))?;
+        run(rest, host, budget, record.clone().with_value(Some(row.iter().cloned().chain(added).collect())))?;
     }
     Ok(())
 }

@@ -1,9 +1,11 @@
 //! Tests of what the files in `runner/cases` cannot show: commands, plans, push and pull queries, and the processing log.
 
+mod budgets;
 mod commands;
 mod partitions;
 mod pull;
 mod running;
+mod sweep;
 
 use bytes::Bytes;
 use klamm_sql_syntax::{SqlError, parse_statement};
