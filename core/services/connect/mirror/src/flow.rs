@@ -6,6 +6,7 @@ use klamm_client::admin::NewTopic;
 use klamm_common::config::security_keys::is_security_key;
 use klamm_connect_api::client::{is_connection_key, with_prefix};
 use klamm_connect_api::{Config, ConfigDef, ConfigError, Settings};
+use klamm_java::RegexError;
 use klamm_service::ClusterProperties;
 use klamm_wire::Str;
 
@@ -196,10 +197,12 @@ pub(crate) struct TopicFilter {
 }
 
 impl TopicFilter {
-    pub(crate) fn contains(&self, topic: &str) -> bool {
-        (self.selection.contains(topic) || self.has_heartbeats && self.policy.is_heartbeats(topic))
-            && !self.policy.is_internal(topic)
-            && (!self.policy.is_cycle(topic) || Flaw::MirrorsCycle.is_on(self.flaw))
+    pub(crate) fn contains(&self, topic: &str) -> Result<bool, RegexError> {
+        let is_cycle = self.policy.is_cycle(topic) && !Flaw::MirrorsCycle.is_on(self.flaw);
+        if self.policy.is_internal(topic) || is_cycle {
+            return Ok(false);
+        }
+        Ok(self.has_heartbeats && self.policy.is_heartbeats(topic) || self.selection.contains(topic)?)
     }
 }
 
@@ -222,19 +225,27 @@ pub(crate) mod tests {
     fn internal_topics_and_cycles_are_not_mirrored() {
         let topics = flow(&[("topics.exclude", "")]).topics();
         for topic in ["orders", "C.orders", "orders.B", "B.", "heartbeats", "C.heartbeats", "my.internal"] {
-            assert!(topics.contains(topic), "{topic}");
+            assert!(topics.contains(topic).unwrap(), "{topic}");
         }
         let internal = ["__consumer_offsets", "mm2-offset-runs.C.internal", "C.checkpoints.internal"];
         for topic in internal.into_iter().chain(["B.orders", "C.B.orders", "B.heartbeats"]) {
-            assert!(!topics.contains(topic), "{topic}");
+            assert!(!topics.contains(topic).unwrap(), "{topic}");
         }
     }
 
     #[test]
     fn patterns_match_whole_names_and_heartbeats_are_always_selected() {
         let topics = flow(&[("topics", "a, b.*"), ("topics.exclude", "b-(?!keep).*")]).topics();
-        let selected = ["a", "ab", "b-drop", "b-keep", "C.heartbeats"].map(|topic| topics.contains(topic));
+        let selected =
+            ["a", "ab", "b-drop", "b-keep", "C.heartbeats"].map(|topic| topics.contains(topic).unwrap());
         assert_eq!(selected, [true, false, false, true, true]);
+    }
+
+    #[test]
+    fn an_exclusion_that_is_abandoned_does_not_select_the_topic() {
+        let topics = flow(&[("topics.exclude", r"(a|aa)+\1b")]).topics();
+        assert_eq!(["ab", "aab"].map(|topic| topics.contains(topic)), [Ok(true), Ok(false)]);
+        assert!(topics.contains(&"a".repeat(100)).is_err());
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! Lists of regular expressions, which select topics, groups and topic configurations.
 
-use fancy_regex::Regex;
+use klamm_connect_api::Cx;
+use klamm_java::{Regex, RegexError};
+
+use crate::admin::warn;
 
 /// Matches the names that one of its expressions matches entirely.
 #[derive(Clone, Debug)]
@@ -13,15 +16,14 @@ impl Patterns {
         if items.is_empty() {
             return Ok(Self(None));
         }
-        let regex = Regex::new(&format!(r"\A(?:{})\z", items.join("|")));
+        let regex = Regex::new(&items.join("|"));
         regex
             .map(|regex| Self(Some(regex)))
             .map_err(|error| format!("Not a list of regular expressions: {error}"))
     }
 
-    /// An expression that exceeds the limit of backtracking does not match.
-    pub(crate) fn matches(&self, name: &str) -> bool {
-        self.0.as_ref().is_some_and(|regex| regex.is_match(name).unwrap_or(false))
+    pub(crate) fn matches(&self, name: &str) -> Result<bool, RegexError> {
+        self.0.as_ref().map_or(Ok(false), |regex| regex.matches(name))
     }
 }
 
@@ -33,7 +35,15 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    pub(crate) fn contains(&self, name: &str) -> bool {
-        self.include.matches(name) && !self.exclude.matches(name)
+    pub(crate) fn contains(&self, name: &str) -> Result<bool, RegexError> {
+        Ok(self.include.matches(name)? && !self.exclude.matches(name)?)
     }
+}
+
+/// A name whose match was abandoned may be excluded, so it is reported and not selected.
+pub(crate) fn is_selected(cx: &mut Cx<'_>, name: &str, outcome: Result<bool, RegexError>) -> bool {
+    outcome.unwrap_or_else(|error| {
+        warn(cx, "cannot decide whether to mirror a topic or group", name, error.to_string());
+        false
+    })
 }

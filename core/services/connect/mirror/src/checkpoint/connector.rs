@@ -11,7 +11,7 @@ use super::GROUPS;
 use crate::admin::{Admins, InternalTopic, Reply, reason, warn};
 use crate::connecting::Connecting;
 use crate::flow::{ADMIN, Flow, Side, TopicFilter};
-use crate::patterns::Selection;
+use crate::patterns::{Selection, is_selected};
 use crate::schedule::Schedule;
 
 pub(crate) fn connector(cx: &Cx<'_>, flow: Flow, tasks_max: u32) -> Box<dyn Connector> {
@@ -56,9 +56,10 @@ impl CheckpointConnector {
     fn on_reply(&mut self, cx: &mut Cx<'_>, group: Option<Str>, reply: Reply) {
         match (group, reply) {
             (None, Ok(AdminReply::Groups(groups))) => {
-                let is_selected =
-                    |group: &GroupListing| is_of_consumers(group) && self.selection.contains(&group.group_id);
-                for GroupListing { group_id, .. } in groups.into_values().filter(is_selected) {
+                for GroupListing { group_id, .. } in groups.into_values().filter(is_of_consumers) {
+                    if !is_selected(cx, &group_id, self.selection.contains(&group_id)) {
+                        continue;
+                    }
                     if group_id.is_empty() || group_id.contains(',') {
                         warn(
                             cx,
@@ -77,7 +78,8 @@ impl CheckpointConnector {
                 }
             }
             (Some(group), Ok(AdminReply::GroupOffsets(offsets))) => {
-                if offsets.keys().any(|partition| self.topics.contains(&partition.topic)) {
+                if offsets.keys().any(|name| is_selected(cx, &name.topic, self.topics.contains(&name.topic)))
+                {
                     self.found.insert(group);
                 }
             }

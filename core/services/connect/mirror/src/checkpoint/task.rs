@@ -20,6 +20,7 @@ use crate::connecting::Connecting;
 use crate::flaw::Flaw;
 use crate::flow::{ADMIN, CONSUMER, Flow, Side, TopicFilter};
 use crate::formats::Checkpoint;
+use crate::patterns::is_selected;
 use crate::policy::Policy;
 use crate::runs::Incarnation;
 use crate::schedule::Schedule;
@@ -123,8 +124,9 @@ impl CheckpointTask {
     fn on_reply(&mut self, cx: &mut Cx<'_>, step: Step, reply: Reply) {
         match (step, reply) {
             (Step::Topics(side), Ok(AdminReply::Topics(topics))) => {
-                let topics =
-                    described(topics).filter(|(name, _)| side == Side::Target || self.filter.contains(name));
+                let topics = described(topics).filter(|(name, _)| {
+                    side == Side::Target || is_selected(cx, name, self.filter.contains(name))
+                });
                 self.topics[side as usize] =
                     topics.map(|(name, it)| (name, (it.topic_id, it.partitions.len() as i32))).collect();
             }

@@ -55,7 +55,8 @@ impl ConfigFilter {
     fn wanted<'a>(&self, source: &'a [ConfigEntry]) -> impl Iterator<Item = (&'a Str, Option<&'a Str>)> {
         let is_copied = |entry: &&ConfigEntry| {
             let is_fixed = entry.is_read_only || entry.source == ConfigSource::StaticBroker;
-            !(is_fixed || entry.is_sensitive || self.excluded.matches(&entry.name))
+            // A key whose match was abandoned may be excluded.
+            !(is_fixed || entry.is_sensitive) && self.excluded.matches(&entry.name) == Ok(false)
         };
         source.iter().filter(is_copied).map(|entry| {
             let is_set = entry.source != ConfigSource::Default || self.copies_defaults;

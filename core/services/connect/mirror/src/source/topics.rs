@@ -14,6 +14,7 @@ use klamm_wire::{ErrorCode, Str};
 use super::configs::{ConfigFilter, describe_configs};
 use crate::admin::{Admins, Reply, described, reason, warn};
 use crate::flow::{Flow, Side, TopicFilter};
+use crate::patterns::is_selected;
 use crate::policy::Policy;
 use crate::runs::Incarnation;
 use crate::schedule::Schedule;
@@ -105,9 +106,10 @@ impl TopicSync {
     fn on_reply(&mut self, cx: &mut Cx<'_>, step: Step, reply: Reply) -> bool {
         match (step, reply) {
             (Step::Source, Ok(AdminReply::Topics(topics))) => {
-                let is_selected =
-                    |(name, topic): &(Str, DescribedTopic)| !topic.is_internal && self.filter.contains(name);
-                self.source = described(topics).filter(is_selected).collect();
+                let is_mirrored = |(name, topic): &(Str, DescribedTopic)| {
+                    !topic.is_internal && is_selected(cx, name, self.filter.contains(name))
+                };
+                self.source = described(topics).filter(is_mirrored).collect();
                 self.admins.call(cx, Side::Target, Step::Target, AdminCall::DescribeTopics(None));
             }
             (Step::Target, Ok(AdminReply::Topics(topics))) => {
