@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::History;
 use super::pipeline::{self, LATE, Pipeline, Results, TOTALS};
+use super::poison::Failures;
 use crate::servers::{self, Health};
 use crate::shared::Shared;
 
@@ -51,6 +52,7 @@ pub(super) struct SqlChecker {
     servers: u32,
     history: Shared<History>,
     health: Health,
+    poison_failures: Failures,
     look_at: Time,
     /// The outcome of the last look, and since when it has been the same.
     latest: (Result<(), Problem>, Time),
@@ -58,7 +60,9 @@ pub(super) struct SqlChecker {
 
 impl Checker for SqlChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
-        self.health.observe(stage, origin, observation);
+        if !self.poison_failures.observe(stage, origin, observation) {
+            self.health.observe(stage, origin, observation);
+        }
         let mut history = self.history.lock();
         history.is_healed = stage.is_healed();
         history.sent += usize::from(matches!(observation, Observation::Event(Event { name: "sent", .. })));
@@ -108,6 +112,7 @@ impl SqlChecker {
             servers,
             history,
             health: Health::default(),
+            poison_failures: Failures::default(),
             look_at: Time::default(),
             latest,
         }
@@ -116,6 +121,9 @@ impl SqlChecker {
     fn look(&self, stage: &Stage) -> Result<(), Problem> {
         let mut history = self.history.lock();
         history.is_healed = true;
+        if let Some(sentence) = history.poison.awaited() {
+            return Err(Problem::waiting(sentence.into()));
+        }
         self.check_catalogs(&history)?;
         if let Some(statement) = self.pipeline.statements.get(history.deployed) {
             return Err(Problem::waiting(format!("no server has acknowledged {statement}")));

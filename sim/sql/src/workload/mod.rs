@@ -3,6 +3,7 @@
 mod checker;
 mod client;
 mod pipeline;
+mod poison;
 mod scripts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ use crate::shared::Shared;
 use checker::{CATALOG, LOST, RESULT, SqlChecker, UNCOMMITTED};
 use client::Clients;
 use pipeline::{INPUT, Pipeline};
+use poison::{Operator, Poison, Progress, QUARANTINE};
 use scripts::{Auditor, Deployer, Racer, Reader};
 
 static BUGS: LazyLock<Vec<Bug>> =
@@ -44,6 +46,8 @@ struct History {
     created: BTreeMap<String, String>,
     /// The same for texts that must not be there.
     dropped: BTreeMap<String, String>,
+    /// How far the query that keeps failing has come.
+    poison: Progress,
 
     /// The rows that pull queries have returned, as JSON.
     pulled: BTreeSet<String>,
@@ -63,7 +67,7 @@ impl Workload for Sql {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[CATALOG, LOST, RESULT, UNCOMMITTED, ERROR]
+        &[CATALOG, LOST, RESULT, UNCOMMITTED, QUARANTINE, ERROR]
     }
 
     fn bugs(&self) -> &[Bug] {
@@ -85,7 +89,9 @@ impl Workload for Sql {
         for (name, value) in &pipeline.settings {
             config.settings.set(name, value).expect("the settings are valid");
         }
-        let (servers, history) = (stage.draw().between(2, 3), Shared::default());
+        let (servers, history) = (stage.draw().between(2, 3), Shared::<History>::default());
+        let poison = Poison::draw(stage.draw());
+        poison.into_iter().for_each(|poison| poison.configure(&mut config));
         let mut processes = servers::processes(stage, servers, &config);
         let inputs = pipeline.inputs.iter().map(|record| servers::to_produce(INPUT, record.clone()));
         processes.push(Source::of(INPUT, inputs.collect()).process(stage));
@@ -96,6 +102,10 @@ impl Workload for Sql {
             clients.process("reader", stage.draw().between(50, 300), Reader),
             clients.process("auditor", 500, Auditor),
         ]);
+        if let Some(poison) = poison {
+            history.lock().poison = Progress::Creating;
+            processes.push(clients.process("operator", 400, Operator::new(poison)));
+        }
         host(stage, processes, SqlChecker::new(pipeline, servers, history))
     }
 }

@@ -53,10 +53,15 @@ pub struct Config {
     pub retry_initial_ms: u32,
     /// `ksql.query.retry.backoff.max.ms`.
     pub retry_max_ms: u32,
+    /// `klamm.sql.queries.run`. Without it, this server quarantines every persistent query, and still takes statements.
+    pub runs_queries: bool,
     /// `ksql.authorization.cache.expiry.time.secs`: how long a permission counts after a broker has confirmed it.
     pub authorization_cache_ms: u32,
     /// `access.control.allow.origin`: the web pages that may send requests. `*` is any.
     pub allowed_origins: Vec<String>,
+    /// A fault for the simulator: the query that writes to this topic panics. It needs the Cargo feature `flaws`.
+    #[doc(hidden)]
+    pub panicking_sink: Option<String>,
     /// An injected bug.
     pub flaw: Option<Flaw>,
 }
@@ -125,6 +130,8 @@ impl Default for Config {
             retry_max_ms: 60_000,
             authorization_cache_ms: 30_000,
             allowed_origins: Vec::new(),
+            runs_queries: true,
+            panicking_sink: None,
             flaw: None,
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use klamm_client::admin::AdminCall;
-use klamm_client::consumer::TopicPattern;
+use klamm_java::Regex;
 use klamm_service::http::header::LOCATION;
 use klamm_service::http::{HeaderValue, StatusCode};
 use klamm_service::{Body, Bytes, RequestHead, ResponseHead, Str, Timestamp};
@@ -134,7 +134,7 @@ impl Endpoint {
         let request: Terminate =
             if self.body.is_empty() { Terminate::default() } else { request::parse(&self.body)? };
         let compile = |text: &String| {
-            TopicPattern::new(text)
+            Regex::new(text)
                 .map_err(|error| Code::REQUEST.because(format_args!("invalid pattern {text}: {error}")))
         };
         let patterns = request.delete_topic_list.iter().map(compile).collect::<Result<Vec<_>, _>>()?;
@@ -148,10 +148,13 @@ impl Endpoint {
         let catalog = &io.node.log.state.catalog;
         let sinks = catalog.sources().filter(|source| !source.derived_from.is_empty());
         let sinks: BTreeSet<Str> = sinks.map(|source| Str::from(&*source.topic)).collect();
-        delete_topics(
-            io,
-            sinks.into_iter().filter(|topic| patterns.iter().any(|it| it.matches(topic))).collect(),
-        )?;
+        let mut chosen = Vec::new();
+        for topic in sinks {
+            let mut outcomes = patterns.iter().map(|pattern| pattern.matches(&topic));
+            let decisive = outcomes.find(|outcome| *outcome != Ok(false)).transpose();
+            chosen.extend(decisive.map_err(|error| Code::REQUEST.because(error))?.map(|_| topic));
+        }
+        delete_topics(io, chosen)?;
         io.own_admin(AdminCall::DeleteTopics(vec![io.node.config.command_topic()]))?;
         Ok(json!([entity("currentStatus", "TERMINATE CLUSTER;", command_status(TERMINATE_ID, &done))]))
     }

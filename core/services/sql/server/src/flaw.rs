@@ -18,6 +18,10 @@ pub enum Flaw {
     GuaranteeForgotten,
     /// A pull query under exactly-once reads the state of an open transaction.
     PullReadsUncommitted,
+    /// A query that fails for the same record again and again is restarted without an end.
+    QuarantineOmitted,
+    /// A panic in a persistent query ends the server.
+    QueryPanicEndsServer,
 }
 
 impl Flaw {
@@ -30,6 +34,8 @@ impl Flaw {
         Self::StartOffsetsForgotten,
         Self::GuaranteeForgotten,
         Self::PullReadsUncommitted,
+        Self::QuarantineOmitted,
+        Self::QueryPanicEndsServer,
     ];
 
     /// The name on the command line.
@@ -42,6 +48,8 @@ impl Flaw {
             Self::StartOffsetsForgotten => "start-offsets-forgotten",
             Self::GuaranteeForgotten => "guarantee-forgotten",
             Self::PullReadsUncommitted => "pull-reads-uncommitted",
+            Self::QuarantineOmitted => "quarantine-omitted",
+            Self::QueryPanicEndsServer => "query-panic-ends-server",
         }
     }
 
@@ -55,6 +63,8 @@ impl Flaw {
             Self::StartOffsetsForgotten => "a query misses records that follow its statement",
             Self::GuaranteeForgotten => "a restarted server forgets exactly-once",
             Self::PullReadsUncommitted => "a pull query reads the state of an open transaction",
+            Self::QuarantineOmitted => "a query that keeps failing is restarted without an end",
+            Self::QueryPanicEndsServer => "a panic in a query ends the server",
         }
     }
 }

@@ -9,6 +9,8 @@
 //! |---|---|---|
 //! | `command applied` | `version`, `command` | the catalogue has this version after the command with this id |
 //! | `query failed` | `query`, `reason`, `retry_ms` | a persistent query has stopped, and will start again |
+//! | `query quarantined` | `query`, `reason` | a persistent query has failed too often, and does not start again |
+//! | `request failed` | `reason` | a request has panicked |
 //! | `statements are refused from now on` | `reason` | the command topic has a record that this server cannot apply |
 
 #![forbid(unsafe_code)]

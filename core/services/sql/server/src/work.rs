@@ -1,9 +1,9 @@
 //! The kinds of jobs.
 
-use klamm_service::{Bytes, Cx, ExchangeId, HttpInput, Input, RequestHead, Timestamp};
+use klamm_service::{Bytes, Cx, Event, ExchangeId, HttpInput, Input, RequestHead, Timestamp, isolate};
 
 use crate::endpoints::Endpoint;
-use crate::error::{Error, Step, Stop};
+use crate::error::{Code, Error, Step, Stop, fail};
 use crate::housekeeping::Housekeeping;
 use crate::job::Io;
 use crate::request::{self, Path};
@@ -47,7 +47,10 @@ impl Work {
 
     /// Returns whether the job has ended. It has then responded and released everything.
     pub(crate) fn run(&mut self, io: &mut Io<'_, '_>) -> bool {
-        let step = self.step(io);
+        let step = isolate(|| self.step(io)).unwrap_or_else(|panic| {
+            io.cx.observe(Event::error("request failed").with("reason", panic.to_string()));
+            fail(Code::SERVER, panic)
+        });
         if let (Self::Inserts(inserts), Err(Stop::Pending)) = (&mut *self, &step) {
             inserts.regulate(io);
         }

@@ -179,6 +179,9 @@ impl Queries {
         for runner in self.runners.values().filter(|runner| !runner.is_ending) {
             let (help, failed) = ("1 while a persistent query has failed.", u8::from(runner.has_failed()));
             into.gauge("klamm_sql_query_failed", help, &[("query", &runner.query.id)], failed.into());
+            let (help, value) =
+                ("1 while a persistent query is quarantined.", u8::from(runner.is_quarantined()));
+            into.gauge("klamm_sql_query_quarantined", help, &[("query", &runner.query.id)], value.into());
             runner.thread.iter().for_each(|thread| thread.metrics(into));
         }
     }

@@ -16,6 +16,7 @@ pub(crate) type Reports = BTreeMap<String, Report>;
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Report {
     pub(crate) has_failed: bool,
+    pub(crate) is_quarantined: bool,
     pub(crate) errors: Vec<QueryError>,
     pub(crate) statistics: Statistics,
 }
@@ -48,6 +49,7 @@ impl Report {
     /// Adds the report of another task or server.
     pub(crate) fn merge(&mut self, other: &Self) {
         self.has_failed |= other.has_failed;
+        self.is_quarantined |= other.is_quarantined;
         self.errors.extend_from_slice(&other.errors);
         self.errors.sort_by_key(|error| error.timestamp);
         self.errors.drain(..self.errors.len().saturating_sub(ERRORS_MAX));

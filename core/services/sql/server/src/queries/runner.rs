@@ -1,9 +1,11 @@
 //! One persistent query in one task: its stream thread is started, replaced, and started again after a failure.
+//!
+//! A query whose failure recurs is quarantined: it has no thread until it is resumed or replaced, or the server restarts.
 
 use std::sync::Arc;
 
 use klamm_common::types::TopicPartition;
-use klamm_service::{Cx, Event, Str, Timestamp};
+use klamm_service::{Cx, Event, Str, Timestamp, isolate};
 use klamm_sql::{PersistentQuery, ProcessingLog};
 use klamm_streams_runtime::{Guarantee, State, StreamThread};
 
@@ -15,6 +17,9 @@ use crate::log::Start;
 
 /// A query that has run this long has recovered: its next failure is retried soon.
 const RECOVERY_MS: i64 = 60_000;
+/// The failures in a row after which a query is quarantined, if the cluster has not caused them. With the default backoff, this
+/// takes 15 seconds.
+const RECURRENCES_MAX: u32 = 5;
 /// The start of a thread's error when a broker has rejected a record.
 const WRITE_FAILURE: &str = "cannot write to the topic";
 
@@ -38,6 +43,9 @@ pub(super) struct Runner {
     /// The failures in a row.
     failures: u32,
     has_failed: bool,
+    /// Those of the failures in a row that the query or its records have caused.
+    recurrences: u32,
+    is_quarantined: bool,
     errors: Vec<QueryError>,
     /// The totals of earlier threads.
     earlier: Statistics,
@@ -64,6 +72,8 @@ impl Runner {
             start_at: Timestamp::default(),
             failures: 0,
             has_failed: false,
+            recurrences: 0,
+            is_quarantined: false,
             errors: Vec::new(),
             earlier: Statistics::default(),
             samples: Samples::default(),
@@ -72,6 +82,9 @@ impl Runner {
 
     pub(super) fn update(&mut self, cx: &mut Cx<'_, ()>, query: &Arc<PersistentQuery>) {
         let before = std::mem::replace(&mut self.query, query.clone());
+        if before.revision != query.revision || before.is_paused && !query.is_paused {
+            (self.recurrences, self.is_quarantined) = (0, false);
+        }
         if before.revision != query.revision {
             (self.start_at, self.failures) = (Timestamp::default(), 0);
             self.thread.iter_mut().for_each(|thread| thread.stop(cx));
@@ -95,7 +108,7 @@ impl Runner {
         match &self.thread {
             Some(thread) if thread.result().is_some() => Some(Timestamp::default()),
             Some(thread) => thread.next_deadline(),
-            None => Some(self.start_at).filter(|_| !self.is_ending),
+            None => Some(self.start_at).filter(|_| !self.is_ending && !self.is_quarantined),
         }
     }
 
@@ -104,18 +117,26 @@ impl Runner {
         let result = self.thread.as_ref().and_then(StreamThread::result);
         if let Some(result) = &result {
             self.earlier = self.totals(config);
+            let is_recurring = self.thread.as_ref().is_some_and(StreamThread::is_failure_recurring);
             self.thread.take().into_iter().for_each(|thread| thread.close(cx));
             if let Err(reason) = result
                 && !self.is_ending
             {
-                self.on_failure(cx, config, reason);
+                self.on_failure(cx, config, reason, is_recurring);
             }
         }
-        if self.thread.is_none() && !self.is_ending && self.start_at <= cx.now.monotonic {
+        if !config.runs_queries && !self.is_quarantined {
+            self.quarantine(cx, "klamm.sql.queries.run is false on this server");
+        }
+        if self.thread.is_none()
+            && !self.is_ending
+            && !self.is_quarantined
+            && self.start_at <= cx.now.monotonic
+        {
             (self.revision, self.started_at) = (self.query.revision, cx.now.monotonic);
-            match self.start(cx, config) {
+            match isolate(|| self.start(cx, config)).unwrap_or_else(|panic| Err(panic.to_string())) {
                 Ok(thread) => self.thread = Some(thread),
-                Err(reason) => self.on_failure(cx, config, &reason),
+                Err(reason) => self.on_failure(cx, config, &reason, true),
             }
         }
         result.is_some()
@@ -131,11 +152,20 @@ impl Runner {
 
     pub(super) fn report(&self, now: Timestamp, config: &Config) -> Report {
         let statistics = self.samples.with_rates(now, self.totals(config));
-        Report { has_failed: self.has_failed, errors: self.errors.clone(), statistics }
+        Report {
+            has_failed: self.has_failed,
+            is_quarantined: self.is_quarantined,
+            errors: self.errors.clone(),
+            statistics,
+        }
     }
 
     pub(super) fn has_failed(&self) -> bool {
         self.has_failed
+    }
+
+    pub(super) fn is_quarantined(&self) -> bool {
+        self.is_quarantined
     }
 
     fn totals(&self, config: &Config) -> Statistics {
@@ -159,6 +189,9 @@ impl Runner {
         budget.cache_bytes = budget.cache_bytes.div_ceil(cx.instance.tasks);
         budget.memory_bytes = budget.memory_bytes.div_ceil(cx.instance.tasks);
         settings.key_prefix = wipe::persistent_prefix(&self.group).into();
+        settings.isolates_panics = !config.has_flaw(Flaw::QueryPanicEndsServer);
+        settings.injects_panic =
+            self.query.sink.as_ref().is_some_and(|sink| config.panicking_sink.as_ref() == Some(&sink.topic));
         let start = |(topic, partition, offset): &Start| {
             (TopicPartition { topic: topic.clone(), partition: *partition }, *offset)
         };
@@ -179,28 +212,51 @@ impl Runner {
         Ok(thread)
     }
 
-    fn on_failure(&mut self, cx: &mut Cx<'_, ()>, config: &Config, reason: &str) {
+    fn on_failure(&mut self, cx: &mut Cx<'_, ()>, config: &Config, reason: &str, is_recurring: bool) {
         let now = cx.now.monotonic;
         if self.started_at.after_ms(RECOVERY_MS) <= now {
             self.failures = 0;
+            self.recurrences = 0;
         }
         let wait_ms =
             (i64::from(config.retry_initial_ms) << self.failures.min(24)).min(config.retry_max_ms.into());
         (self.start_at, self.failures, self.has_failed) =
             (now.after_ms(wait_ms.max(1)), self.failures + 1, true);
-        if self.errors.len() == ERRORS_MAX {
-            self.errors.remove(0);
-        }
-        self.errors.push(QueryError {
-            timestamp: cx.now.wall_ms,
-            error_message: reason.into(),
-            kind: "UNKNOWN".into(),
-        });
-        self.unlogged.push(ProcessingLog::query_error(&self.query.id, reason, cx.now.wall_ms));
+        self.add_error(cx, reason);
         if reason.starts_with(WRITE_FAILURE) {
             self.unlogged.push(ProcessingLog::production_error(&self.query.id, reason, cx.now.wall_ms));
         }
         let event = Event::warn("query failed").with("query", self.query.id.clone());
         cx.observe(event.with("reason", reason.to_owned()).with("retry_ms", wait_ms));
+
+        self.recurrences += u32::from(is_recurring);
+        if self.recurrences >= RECURRENCES_MAX && !config.has_flaw(Flaw::QuarantineOmitted) {
+            let advice = "TERMINATE or replace it, or PAUSE and RESUME it to try again";
+            self.quarantine(
+                cx,
+                &format!("it has failed {RECURRENCES_MAX} times in a row ({reason}). {advice}"),
+            );
+        }
+    }
+
+    fn quarantine(&mut self, cx: &mut Cx<'_, ()>, reason: &str) {
+        assert!(self.thread.is_none(), "a quarantined query does not run");
+        (self.is_quarantined, self.has_failed) = (true, true);
+        self.add_error(cx, &format!("the query is quarantined, because {reason}"));
+
+        let event = Event::warn("query quarantined").with("query", self.query.id.clone());
+        cx.observe(event.with("reason", reason.to_owned()));
+    }
+
+    fn add_error(&mut self, cx: &Cx<'_, ()>, message: &str) {
+        if self.errors.len() == ERRORS_MAX {
+            self.errors.remove(0);
+        }
+        self.errors.push(QueryError {
+            timestamp: cx.now.wall_ms,
+            error_message: message.into(),
+            kind: "UNKNOWN".into(),
+        });
+        self.unlogged.push(ProcessingLog::query_error(&self.query.id, message, cx.now.wall_ms));
     }
 }

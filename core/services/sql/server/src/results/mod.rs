@@ -4,11 +4,12 @@ mod inserts;
 mod pull;
 mod push;
 mod rows;
+mod turns;
 
 use klamm_service::{Cx, Input, Timestamp};
-use klamm_sql::{Column, Plan, PullInput};
+use klamm_sql::{Column, Gatherer, Plan, PullInput};
 use klamm_sql_expr::Value;
-use klamm_sql_formats::rest::write_row;
+use klamm_sql_formats::rest::try_write_row;
 use klamm_sql_syntax::{Statement, StatementText};
 use serde_json::json;
 
@@ -177,17 +178,28 @@ fn push_header(rows: &mut Rows, id: Option<&str>, columns: &[Column]) {
 }
 
 /// Returns `false` for a tombstone that the shape cannot show.
-fn push_row(rows: &mut Rows, columns: &[Column], values: &[Value], is_tombstone: bool) -> bool {
+fn push_row(rows: &mut Rows, columns: &[Column], values: &[Value], is_tombstone: bool) -> Step<bool> {
     let (before, after): (&[u8], &[u8]) = match (rows.shape, is_tombstone) {
-        (Shape::Lines | Shape::Array, true) => return false,
+        (Shape::Lines | Shape::Array, true) => return Ok(false),
         (Shape::Lines | Shape::Array, false) => (b"", b""),
         (_, false) => (br#"{"row":{"columns":"#, b"}}"),
         (_, true) => (br#"{"row":{"columns":"#, br#","tombstone":true}}"#),
     };
+    let mut written = Ok(());
     rows.push(|out| {
         out.extend_from_slice(before);
-        write_row(columns.iter().map(|column| &column.ty), values, out);
+        written = try_write_row(columns.iter().map(|column| &column.ty), values, out);
         out.extend_from_slice(after);
     });
-    true
+    written.map_err(|error| Code::STATEMENT.because(format_args!("cannot send a row: {error}")))?;
+    Ok(true)
+}
+
+fn push_rows(rows: &mut Rows, columns: &[Column], all: &[Vec<Value>]) -> Step {
+    all.iter().try_for_each(|values| push_row(rows, columns, values, false).map(drop))
+}
+
+/// Writes the errors of a pull query's expressions to the processing log.
+fn log_errors(io: &mut Io<'_, '_>, query_id: &str, gatherer: &mut Gatherer) {
+    gatherer.take_log_entries(query_id).into_iter().for_each(|entry| io.node.log_entry(io.cx, entry.into()));
 }

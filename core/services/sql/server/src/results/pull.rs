@@ -7,13 +7,16 @@ use klamm_service::{Str, Timestamp};
 use klamm_sql::{Column, Gatherer, PullQuery, StoreRead, TableRead};
 use klamm_streams_runtime::{Base64, Entry, Query, QueryError, Threads as _};
 
-use super::{Rows, push_header, push_row};
+use super::turns::Turns;
+use super::{Rows, log_errors, push_header, push_rows};
 use crate::error::{Code, Step, Stop, fail};
 use crate::job::Io;
 
 /// The reads that are in progress at once.
 const CURSORS_MAX: usize = 16;
 const PAGE_ENTRIES: usize = 512;
+/// The name of its entries in the processing log.
+const LOG_ID: &str = "pull";
 const RETRY_MS: i64 = 25;
 /// How far behind a standby may be, unless `ksql.query.pull.max.allowed.offset.lag` is set.
 const LAG_MAX: i64 = 10_000;
@@ -22,7 +25,8 @@ const LAG_MAX: i64 = 10_000;
 enum State {
     Due(Timestamp),
     Asked,
-    Answered(Vec<Entry>),
+    /// With the number of entries that the gatherer has.
+    Answered(Vec<Entry>, usize),
 }
 
 /// The position in one key or range of one partition.
@@ -50,6 +54,7 @@ pub(super) struct TablePull {
     /// The read and the partition of the next cursor.
     next: (usize, i32),
     started_at: Timestamp,
+    turns: Turns,
 }
 
 impl TablePull {
@@ -78,6 +83,7 @@ impl TablePull {
             ended: 0,
             next: (0, 0),
             started_at: io.now(),
+            turns: Turns::default(),
         };
         (io.node.pull_queries, io.waits.deadline) = (io.node.pull_queries + 1, None);
         push_header(rows, None, &pull.columns);
@@ -86,10 +92,22 @@ impl TablePull {
 
     pub(super) fn step(&mut self, io: &mut Io<'_, '_>, rows: &mut Rows) -> Step {
         self.take_answers(io)?;
-        self.gather(io.now(), rows)?;
+        self.turns.wait(io)?;
+        let has_turn = self.gather(io.now(), rows);
+        self.gatherer.iter_mut().for_each(|gatherer| log_errors(io, LOG_ID, gatherer));
+        if !has_turn? {
+            return self.turns.end(io);
+        }
+
         let has_input = !self.cursors.is_empty() || self.next.0 < self.read.reads.len();
-        if let Some(gatherer) = self.gatherer.take_if(|gatherer| gatherer.is_complete() || !has_input) {
-            gatherer.finish().iter().for_each(|row| _ = push_row(rows, &self.columns, row, false));
+        if let Some(mut gatherer) = self.gatherer.take_if(|gatherer| gatherer.is_complete() || !has_input) {
+            let is_prepared = gatherer.prepare_finish();
+            log_errors(io, LOG_ID, &mut gatherer);
+            if !is_prepared? {
+                self.gatherer = Some(gatherer);
+                return self.turns.end(io);
+            }
+            push_rows(rows, &self.columns, &gatherer.finish())?;
             rows.finish(io.cx, None);
             return Ok(());
         }
@@ -109,7 +127,7 @@ impl TablePull {
             let index = number - self.ended;
             let error = match answer {
                 Ok(entries) => {
-                    self.cursors[index].state = State::Answered(entries);
+                    self.cursors[index].state = State::Answered(entries, 0);
                     continue;
                 }
                 Err(error) => error,
@@ -149,15 +167,24 @@ impl TablePull {
         }
     }
 
-    fn gather(&mut self, now: Timestamp, rows: &mut Rows) -> Step {
-        let Some(gatherer) = &mut self.gatherer else { return Ok(()) };
+    /// Uses the answers while the client has room for rows. Returns `false` at the end of a turn.
+    fn gather(&mut self, now: Timestamp, rows: &mut Rows) -> Step<bool> {
+        let Some(gatherer) = &mut self.gatherer else { return Ok(true) };
         while let Some(Cursor { query, state, since }) = self.cursors.front_mut()
-            && let State::Answered(entries) = state
+            && let State::Answered(entries, used) = state
         {
-            for Entry { key, window, value, timestamp, .. } in &*entries {
+            while let Some(Entry { key, window, value, timestamp, .. }) = entries.get(*used) {
+                if !rows.has_room() {
+                    return Ok(true);
+                }
+                if gatherer.end_turn() {
+                    return Ok(false);
+                }
                 gatherer.add_entry(&key.0, *window, &value.0, *timestamp)?;
+                push_rows(rows, &self.columns, &gatherer.take_rows())?;
+                *used += 1;
             }
-            gatherer.take_rows().iter().for_each(|row| _ = push_row(rows, &self.columns, row, false));
+
             let is_full = Some(entries.len()) == query.limit;
             match entries.pop().filter(|last| is_full && (query.key.is_none() || last.window.is_some())) {
                 Some(last) => {
@@ -171,7 +198,7 @@ impl TablePull {
                 }
             }
         }
-        Ok(())
+        Ok(true)
     }
 
     fn add_cursors(&mut self, io: &mut Io<'_, '_>) -> Step {

@@ -8,14 +8,15 @@ use std::sync::Arc;
 
 use klamm_client::consumer::OffsetReset;
 use klamm_common::types::TopicPartition;
-use klamm_service::{Bytes, Cx, Input, Str, Timestamp};
+use klamm_service::{Bytes, Cx, Input, Str, Timestamp, isolate};
 use klamm_sql::{Column, Gatherer, PullQuery, PushQuery, Settings, Source};
 use klamm_sql_formats::Printer;
 use klamm_sql_syntax::{Print, SourceKind};
 use klamm_streams_core::{Consumed, OutputRecord, Produced, Serde, StreamsBuilder, Topology};
 use klamm_streams_runtime::{Extent, ThreadConfig, TransientRun};
 
-use super::{Rows, Shape, push_header, push_row};
+use super::turns::Turns;
+use super::{Rows, Shape, log_errors, push_header, push_row, push_rows};
 use crate::error::{Code, Step, Stop, fail};
 use crate::job::Io;
 use crate::node::Transient;
@@ -67,6 +68,7 @@ pub(super) struct Push {
     failure: Option<String>,
     has_header: bool,
     keep_alive_at: Timestamp,
+    turns: Turns,
 }
 
 impl Push {
@@ -144,19 +146,26 @@ impl Push {
     }
 
     pub(super) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
-        if let Err(reason) = self.run.drive(cx, input) {
+        if self.failure.is_some() {
+            return;
+        }
+        if let Err(reason) =
+            isolate(|| self.run.drive(cx, input)).unwrap_or_else(|panic| Err(panic.to_string()))
+        {
             self.failure.get_or_insert(reason);
         }
     }
 
     pub(super) fn client_deadline(&self) -> Option<Timestamp> {
-        self.run.next_deadline()
+        self.run.next_deadline().filter(|_| self.failure.is_none())
     }
 
     pub(super) fn work_at(&self, rows: &Rows) -> Option<Timestamp> {
         match self.failure {
             Some(_) => Some(Timestamp::default()),
-            None => self.run.work_at().filter(|_| self.can_work(rows)),
+            None => {
+                self.run.work_at().filter(|_| self.can_work(rows) && matches!(self.turns, Turns::Working))
+            }
         }
     }
 
@@ -165,6 +174,7 @@ impl Push {
         if let Some(reason) = &self.failure {
             return fail(Code::SERVER, reason);
         }
+        self.turns.wait(io)?;
         // A client that has the header can rely on seeing every record that is written later.
         if self.run.is_positioned() && !std::mem::replace(&mut self.has_header, true) {
             io.waits.deadline = None;
@@ -180,7 +190,7 @@ impl Push {
         if !self.has_header {
             return Err(Stop::Pending);
         }
-        if let Some(message) = self.conclude(io, rows) {
+        if let Some(message) = self.conclude(io, rows)? {
             rows.finish(io.cx, Some(message));
             return Ok(());
         }
@@ -222,6 +232,7 @@ impl Push {
             failure: None,
             has_header: false,
             keep_alive_at: io.now().after_ms(KEEP_ALIVE_MS),
+            turns: Turns::default(),
         })
     }
 
@@ -263,17 +274,23 @@ impl Push {
     }
 
     /// The final message, if the query has come to its end.
-    fn conclude(&mut self, io: &Io<'_, '_>, rows: &mut Rows) -> Option<&'static str> {
+    fn conclude(&mut self, io: &mut Io<'_, '_>, rows: &mut Rows) -> Step<Option<&'static str>> {
         let is_closed = io.node.transients.get(&self.id).is_some_and(|query| query.is_closed);
-        if let Sink::Gathered(gatherer) = &mut self.sink
-            && let Some(gatherer) =
-                gatherer.take_if(|gatherer| gatherer.is_complete() || self.run.is_complete())
+        if let Sink::Gathered(held) = &mut self.sink
+            && let Some(mut gatherer) =
+                held.take_if(|gatherer| gatherer.is_complete() || self.run.is_complete())
         {
+            let is_prepared = gatherer.prepare_finish();
+            log_errors(io, &self.id, &mut gatherer);
+            if !is_prepared? {
+                *held = Some(gatherer);
+                return if is_closed { Ok(Some("Query Completed")) } else { self.turns.end(io) };
+            }
             let message = if gatherer.is_complete() { "Limit Reached" } else { "Query Completed" };
-            gatherer.finish().iter().for_each(|row| _ = push_row(rows, &self.columns, row, false));
-            return Some(message);
+            push_rows(rows, &self.columns, &gatherer.finish())?;
+            return Ok(Some(message));
         }
-        (self.remaining == 0).then_some("Limit Reached").or(is_closed.then_some("Query Completed"))
+        Ok((self.remaining == 0).then_some("Limit Reached").or(is_closed.then_some("Query Completed")))
     }
 }
 
@@ -289,12 +306,12 @@ impl Sink {
         match self {
             Self::Rows(query) => {
                 let row = query.decode(record.key, record.value)?;
-                Ok(push_row(rows, columns, &row.values, row.is_tombstone).into())
+                Ok(push_row(rows, columns, &row.values, row.is_tombstone)?.into())
             }
             Self::Gathered(None) => Ok(0),
             Self::Gathered(Some(gatherer)) => {
                 gatherer.add_record(record.value)?;
-                gatherer.take_rows().iter().for_each(|row| _ = push_row(rows, columns, row, false));
+                push_rows(rows, columns, &gatherer.take_rows())?;
                 Ok(0)
             }
             Self::Printed { interval, seen, waiting, .. } => {

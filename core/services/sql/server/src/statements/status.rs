@@ -69,6 +69,7 @@ impl Survey {
             "statusCount": counts,
             "queryType": "PERSISTENT",
             "state": state(query, total.has_failed),
+            "quarantined": total.is_quarantined,
             "consumerGroup": io.node.config.group_id(query),
             "statistics": total.statistics,
         })));
@@ -94,6 +95,7 @@ impl Survey {
             "ksqlHostQueryStatus": self.states(query).collect::<BTreeMap<_, _>>(),
             "queryErrors": total.errors,
             "state": state(query, total.has_failed),
+            "quarantined": total.is_quarantined,
             "consumerGroup": io.node.config.group_id(query),
             "statistics": total.statistics,
         })));
