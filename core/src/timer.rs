@@ -40,6 +40,8 @@ pub(crate) enum Timer {
     Compaction,
     /// When to start a scrub, or to read its next chunk.
     Scrub,
+    /// When to take the next step in the repair of a replica.
+    Repair(TopicIdPartition),
     /// When to remove files that were renamed away.
     DeleteFiles(TopicIdPartition),
     /// When to go on with a replica that moves to another log directory.

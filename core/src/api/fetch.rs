@@ -46,6 +46,9 @@ pub(crate) fn handle(
         node.ask_quorum(now, fx, call.ticket, call.api_version, request.into());
         return None;
     }
+    if crate::node::is_lookup(&request) {
+        return node.serve_lookup(now, fx, call, &request);
+    }
     let slots = node.env.config.fetch_session_slots;
     if cfg!(feature = "flaws")
         && let Some(next) = node.sessions.next_epoch(request.session_id)

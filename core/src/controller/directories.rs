@@ -7,13 +7,14 @@ use klamm_wire::{ErrorCode, Uuid};
 
 use super::{Controller, ControllerAnswer, Outcome, Refusal};
 use crate::cx::Cx;
-use crate::image::{LOST_DIRECTORY, Registration};
+use crate::image::{LOST_DIRECTORY, Registration, UNASSIGNED_DIRECTORY};
 use crate::sorted::SortedSet;
 
 impl Controller {
     /// Takes down where replicas lie. What lies in a directory that is not online is neither in sync nor led there, and
     /// what has left one for another has left there what it held. That is how a replica says that its disk has lost something: it
-    /// lies in the lost directory, and then in its own again.
+    /// lies in the lost directory, and then in its own again. One that has restored its log while no replica led names the
+    /// unassigned directory in between, and stays eligible.
     ///
     /// # Errors
     /// STALE_BROKER_EPOCH: the broker registers anew. Of a partition: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
@@ -73,9 +74,11 @@ impl Controller {
         }
         let rules = self.rules(cx, &topic.name);
         let mut change = self.change(topic, index, rules).place(broker.id, dir);
+        let is_restored = (state.directory(broker.id), dir) == (LOST_DIRECTORY, UNASSIGNED_DIRECTORY)
+            && state.leader.is_none();
         if !broker.has_online_dir(dir) {
             change = change.without(broker.id);
-        } else if !broker.has_online_dir(state.directory(broker.id)) {
+        } else if !broker.has_online_dir(state.directory(broker.id)) && !is_restored {
             change = change.emptied(broker.id);
         }
         Ok(self.decide_change(cx, topic, change).map(|(_, record)| record.into()))

@@ -49,6 +49,7 @@ impl Log {
     pub(super) fn open_now(&mut self, cx: &mut Cx<'_>, event: LogEvent) -> Vec<LogEvent> {
         self.durability = Durability::at_rest(self.log_end_offset);
         self.phase = Phase::Open;
+        (self.is_keeping, self.vouched_end) = (false, None);
         cx.observe(crate::event::Event::LogLoaded {
             partition: self.name.partition.clone(),
             log_start_offset: self.log_start_offset,

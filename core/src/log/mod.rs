@@ -51,6 +51,7 @@ mod recovery;
 #[cfg(test)]
 mod restart_tests;
 mod retention;
+mod salvage;
 mod scrub;
 mod segment;
 mod snapshot;
@@ -87,6 +88,7 @@ pub(crate) use copy::LogCopy;
 pub(crate) use lookup::Lookup;
 pub(crate) use producers::{ProducerStates, Verdict};
 pub(crate) use read::Read;
+pub(crate) use salvage::{Found, Replaced, Search, SearchStep, Wanted};
 pub(crate) use scrub::{ScrubFault, ScrubStep};
 pub(crate) use tail::{Kept, TailMemory};
 pub(crate) use transactions::Marker;
@@ -169,6 +171,8 @@ pub(crate) enum LogEvent {
     /// Synced records have been read and are not what was written. The first of them may stand in front of this offset, in the same
     /// segment.
     Damaged(Offset),
+    /// The plan of a repair is durable, so the checkpoint of recovery points may be lowered.
+    RepairPlanned,
     /// The disk has said no; the log is not usable any more.
     Failed(DiskError),
     /// The log ends below [`Opening::must_reach`], or is a copy that is not whole. It is closed, and no record of it was touched.
@@ -262,6 +266,17 @@ pub(crate) struct Log {
     is_copied: bool,
     /// Where the scrubber is. Dropped when files that it reads are truncated or replaced.
     scrub: Option<Box<scrub::Cursor>>,
+    /// The same for a repair, which reads back what it has copied.
+    read_back: Option<Box<scrub::Cursor>>,
+    /// The repair in progress.
+    plan: Option<Box<salvage::RepairPlan>>,
+    bookmarks: salvage::Bookmarks,
+    /// The truncation in progress keeps the segments that it removes.
+    is_keeping: bool,
+    /// A truncation has met damage, and the node has not been told.
+    has_unreported_loss: bool,
+    /// During a truncation, the offset for the checkpoint, where that is above the recovery point.
+    vouched_end: Option<Offset>,
 }
 
 impl Log {
@@ -297,6 +312,12 @@ impl Log {
             compaction: None,
             is_copied: false,
             scrub: None,
+            read_back: None,
+            plan: None,
+            bookmarks: salvage::Bookmarks::default(),
+            is_keeping: false,
+            has_unreported_loss: false,
+            vouched_end: None,
         }
     }
 
@@ -352,6 +373,11 @@ impl Log {
     /// Everything below is synced, and every file it lies in has its name for good.
     pub(crate) fn recovery_point(&self) -> Offset {
         self.durability.synced_end()
+    }
+
+    /// The offset for the checkpoint of recovery points: a log that is loaded with less has lost records.
+    pub(crate) fn vouched_end(&self) -> Offset {
+        self.vouched_end.unwrap_or_else(|| self.recovery_point())
     }
 
     /// What this node counts as held, by the topic's flush policy. Exclusive.

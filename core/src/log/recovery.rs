@@ -40,6 +40,7 @@ use crate::log::batch::parse;
 use crate::log::compaction::{MISSING_FILE, Missing};
 use crate::log::index::{ActiveIndex, OFFSET_ENTRY, TIME_ENTRY, iter_times};
 use crate::log::producers::ProducerStates;
+use crate::log::salvage::{KeptName, PLAN_FILE, RepairPlan};
 use crate::log::segment::{Segment, Suffix, parse_name};
 use crate::log::transactions;
 use crate::log::{Log, LogEvent, LogName, Opening, Phase, checkpoint, snapshot};
@@ -79,6 +80,8 @@ enum SmallFile {
     Epochs,
     /// Up to where tombstones, markers and superseded records may be missing.
     Missing,
+    /// The plan of a repair.
+    Plan,
     /// Last entry of the time index of the segment in this place.
     NewestTime(usize),
     /// What was aborted in the segment in this place.
@@ -152,8 +155,24 @@ pub(super) struct Loader {
     /// Segments that have lost their `.log`, or all that was in it, while other files of theirs are there.
     orphans: SortedSet<Offset>,
     aside: quarantine::Progress,
+    /// The leader epochs as the file has them, before the scan truncates them.
+    former_epochs: LeaderEpochs,
+    /// The base offsets of the `*.damaged` files without a tag.
+    untagged: SortedSet<Offset>,
+    /// Set once it is known that what this load removes is kept.
+    keeping: Option<quarantine::Keeping>,
+    /// Why the scan has ended before the end of the last segment.
+    stop: Option<Stop>,
     /// How many `*.damaged` files this load creates.
     damaged_files: usize,
+}
+
+/// The batch at which a scan has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Stop {
+    /// It is intact, and reaches the offset at which the log is truncated.
+    Truncation,
+    Damage,
 }
 
 /// What recovery took off the end.
@@ -193,6 +212,10 @@ impl Loader {
             deleted: SortedSet::new(),
             orphans: SortedSet::new(),
             aside: quarantine::Progress::default(),
+            former_epochs: LeaderEpochs::default(),
+            untagged: SortedSet::new(),
+            keeping: None,
+            stop: None,
             damaged_files: 0,
         }
     }
@@ -314,6 +337,7 @@ impl Log {
                 }
                 None if &*name == EPOCHS_FILE => small.push((SmallFile::Epochs, files.file(&name))),
                 None if &*name == MISSING_FILE => small.push((SmallFile::Missing, files.file(&name))),
+                None if &*name == PLAN_FILE => small.push((SmallFile::Plan, files.file(&name))),
                 None if [".deleted", ".cleaned", ".tmp"].iter().any(|end| name.ends_with(end)) => {
                     let deleted = name.strip_suffix(".deleted").and_then(parse_name);
                     if let Some((base, Suffix::Log)) = deleted {
@@ -321,7 +345,10 @@ impl Log {
                     }
                     loader.rubbish.push(files.file(&name));
                 }
-                None => {}
+                None => {
+                    let untagged = KeptName::parse(&name).filter(|name| name.tag.is_none());
+                    loader.untagged.extend(untagged.map(|name| name.base));
+                }
             }
         }
         for (base, suffix) in loader.indexes.keys().filter(|(base, _)| !segments.contains_key(base)) {
@@ -390,9 +417,12 @@ impl Log {
         match file {
             SmallFile::Epochs => {
                 let entries = checkpoint::parse_epochs(&content).ok();
-                self.loader().epochs = entries.and_then(LeaderEpochs::from_entries);
+                let loader = self.loader();
+                loader.epochs = entries.and_then(LeaderEpochs::from_entries);
+                loader.former_epochs = loader.epochs.clone().unwrap_or_default();
             }
             SmallFile::Missing => self.missing = Missing::parse(&content),
+            SmallFile::Plan => self.plan = RepairPlan::parse(&content).map(Into::into),
             SmallFile::NewestTime(place) => {
                 let segment = &mut self.segments[place];
                 if let Some(entry) = iter_times(&content).next_back() {

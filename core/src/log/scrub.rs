@@ -18,7 +18,7 @@ use crate::log::segment::Suffix;
 use crate::types::Offset;
 
 /// The CRC of a batch covers everything from this position on.
-const CRC_START: usize = 21;
+pub(super) const CRC_START: usize = 21;
 
 /// How far the scrub of a log has come.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -133,8 +133,14 @@ pub(crate) enum ScrubFault {
 impl Log {
     /// Starts a scrub at the first segment. No read of an earlier one may be in flight.
     pub(crate) fn begin_scrub(&mut self) {
-        let first = self.segments.front().filter(|_| self.is_open() && !self.is_replacing());
-        self.scrub = first.map(|first| Cursor::new(first.base, self.recovery_point()).into());
+        self.begin_scrub_of(0..self.recovery_point());
+    }
+
+    /// Starts a scrub of synced offsets, at the segment that holds the first one.
+    pub(super) fn begin_scrub_of(&mut self, offsets: core::ops::Range<Offset>) {
+        let first = self.segments.get(self.segment_of(offsets.start).unwrap_or(0));
+        let first = first.filter(|_| self.is_open() && !self.is_replacing());
+        self.scrub = first.map(|first| Cursor::new(first.base, offsets.end).into());
     }
 
     /// The next step of the scrub, reading at most `max_bytes` but at least a batch header.

@@ -71,11 +71,6 @@ impl Files {
         Path::new(self.dir, name)
     }
 
-    /// Where bytes go that were found in the place of synced records from `offset` on.
-    pub(super) fn damaged(&self, offset: Offset) -> Path {
-        Path::new(self.dir, format!("{}/{offset:020}.damaged", self.name))
-    }
-
     /// Any file in the directory.
     pub(super) fn file(&self, name: &str) -> Path {
         Path::new(self.dir, format!("{}/{name}", self.name))

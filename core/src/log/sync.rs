@@ -8,6 +8,7 @@ use crate::config::FlushPolicy;
 use crate::cx::Cx;
 use crate::disk::{DiskDone, DiskError, DiskOp, DiskStep, LogOp, Owner};
 use crate::flaw::Flaw;
+use crate::log::salvage::PLANNED;
 use crate::log::segment::Suffix;
 use crate::log::{Log, LogEvent, Phase};
 use crate::types::Offset;
@@ -180,6 +181,7 @@ impl Log {
                 Vec::new()
             }
             (LogOp::Replace { .. }, Ok(_)) => self.on_replaced(cx),
+            (LogOp::LeaderEpochs { epoch: PLANNED }, Ok(_)) => self.on_planned(),
             (LogOp::Roll { .. } | LogOp::LeaderEpochs { .. } | LogOp::Missing { .. }, Ok(_)) => Vec::new(),
         };
         self.check();

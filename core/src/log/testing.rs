@@ -110,7 +110,7 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    fn run(&mut self, op: &DiskOp) -> Result<DiskDone, DiskError> {
+    pub(super) fn run(&mut self, op: &DiskOp) -> Result<DiskDone, DiskError> {
         let steps = op.steps.iter().enumerate();
         steps.map(|(index, step)| self.step(step).map_err(|kind| DiskError { step: index, kind })).collect()
     }

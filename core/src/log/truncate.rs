@@ -25,6 +25,7 @@ use crate::event::Event;
 use crate::log::append::write_file;
 use crate::log::batch::next_offset;
 use crate::log::producers::ProducerStates;
+use crate::log::salvage::KeptName;
 use crate::log::segment::Suffix;
 use crate::log::sync::Durability;
 use crate::log::{Log, LogEvent, Opening, Phase, checkpoint, recovery};
@@ -103,6 +104,10 @@ impl Log {
         assert!(self.is_open(), "{}: the log must be open to be truncated", self.name.partition);
         let partition = self.name.partition.clone();
         cx.observe(Event::LogTruncated { partition, from: self.log_end_offset, to: end });
+        // Replicas diverge between two batches. If the checkpoint fell further, a crash would make damage below `end` look like a
+        // partial write. A compacted log may end before `end` afterwards.
+        let is_exact = !resets && end > self.gaps_end();
+        self.vouched_end = is_exact.then(|| self.durability.synced_end().min(end));
         // While everything goes, a crash may leave less than was synced; and the batch that holds `end` goes whole, back
         // to the start of its segment at most.
         self.durability.lower(if resets { 0 } else { self.segment_start(end) });
@@ -114,7 +119,7 @@ impl Log {
         self.reader = Default::default();
         self.cancel_compaction();
         self.is_copied = false;
-        self.scrub = None;
+        (self.scrub, self.read_back) = (None, None);
         self.first_dirty_offset = self.first_dirty_offset.min(self.durability.synced_end());
         if !resets {
             // From there on all is fetched from one who has it.
@@ -135,7 +140,7 @@ impl Log {
     }
 
     /// Where the segment of an offset begins: no batch there reaches below.
-    fn segment_start(&self, offset: Offset) -> Offset {
+    pub(crate) fn segment_start(&self, offset: Offset) -> Offset {
         let segment = self.segments.iter().rev().find(|segment| segment.base <= offset);
         segment.map_or(0, |segment| segment.base)
     }
@@ -175,7 +180,20 @@ impl Log {
     fn empty(&mut self, cx: &mut Cx<'_>, start: Offset, first: Option<Fetched>) {
         assert!(self.durability.is_quiet(), "a log must not be emptied while writes are in progress");
         let mut steps = Vec::new();
+        // During a repair, a segment may hold the last intact copy of a batch.
+        let tag = self.draw_tag(cx);
+        let files = self.segments.iter().filter(|segment| tag.is_some() && segment.size > 0).count();
+        if files > 0 {
+            cx.observe(Event::DamagedFilesKept { partition: self.name.partition.clone(), files });
+        }
         for segment in core::mem::take(&mut self.segments).iter().rev() {
+            if tag.is_some() && segment.size > 0 {
+                let from = self.files.segment(segment.base, Suffix::Log);
+                let to = self.files.file(&KeptName { base: segment.base, tag }.text());
+                // Creates the file if the damage is that it is missing.
+                steps.push(DiskStep::Write { path: from.clone(), position: 0, data: Vec::new() });
+                steps.push(DiskStep::Rename { from, to });
+            }
             for suffix in Suffix::ALL {
                 steps.push(DiskStep::Remove { path: self.files.segment(segment.base, suffix) });
             }

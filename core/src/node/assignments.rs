@@ -5,7 +5,8 @@
 //!
 //! A replica that has lost what its disk had synced is reported in the same words, as one whose directory is lost: then it is not in
 //! sync any more. That it lies in its directory is said next, and means that it begins anew there: it is not eligible either. Until
-//! both are in the metadata it is not used, and this broker not let in.
+//! both are in the metadata it is not used, and this broker not let in. The last eligible replica waits between the two reports
+//! while it [restores its log](super::repair). If it succeeds, it reports the unassigned directory first, and stays eligible.
 //!
 //! Source: KIP-858. Kafka: `AssignmentsManager`, which lets replicas be used meanwhile.
 
@@ -17,8 +18,9 @@ use klamm_wire::{ErrorCode, Uuid};
 
 use crate::disk::DirIndex;
 use crate::edge::{Effects, Purpose};
-use crate::image::LOST_DIRECTORY;
+use crate::image::{LOST_DIRECTORY, UNASSIGNED_DIRECTORY};
 use crate::node::peers::{Lost, PeerCall};
+use crate::node::repair::LastEligible;
 use crate::node::{Node, Phase};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
@@ -34,6 +36,8 @@ pub(crate) enum Place {
     In(DirIndex),
     /// What it held is not whole any more.
     Lost,
+    /// It was lost, and holds everything again.
+    Restored,
 }
 
 /// Replicas in one request. Source: Kafka's `AssignReplicasToDirsRequest.MAX_ASSIGNMENTS_PER_REQUEST`.
@@ -165,7 +169,11 @@ impl Node {
                 (true, _) => Some(Place::Lost),
                 // It does not lie there as long as what is damaged does.
                 (false, true) => None,
-                (false, false) => Some(here).filter(|_| !self.assignments.restarted.contains(&id)),
+                (false, false) => match self.last_eligible(id) {
+                    Some(LastEligible::Restoring) => None,
+                    Some(LastEligible::Restored) => Some(Place::Restored),
+                    None => Some(here).filter(|_| !self.assignments.restarted.contains(&id)),
+                },
             }
         };
         let told = untold.iter().filter_map(|id| Some((*id, place(*id)?)));
@@ -197,6 +205,7 @@ impl Node {
                     self.directories[usize::from(*dir)].id().expect("a directory with replicas has an id")
                 }
                 Place::Lost => LOST_DIRECTORY,
+                Place::Restored => UNASSIGNED_DIRECTORY,
             };
             let partition = PartitionData { partition_index: id.partition };
             let topics = directories.entry(directory).or_default();
@@ -227,17 +236,22 @@ impl Node {
                 let refused = refused(&answer);
                 // Refused is what is no replica of this broker any more: the metadata will say so. And who was found damaged while it
                 // is in use may be the last one in sync by now.
-                for (id, _) in told.iter().filter(|(id, place)| *place == Place::Lost && refused.contains(id))
-                {
-                    self.assignments.forget_loss(*id);
-                }
                 for (id, place) in told {
+                    if place == Place::Lost && refused.contains(&id) {
+                        // A log that is already truncated must not lead as it is.
+                        if self.opening.contains(&id) && self.assignments.lost.contains(&id) {
+                            self.assign_again(now);
+                            continue;
+                        }
+                        self.assignments.forget_loss(id);
+                    }
                     // The metadata may have said it before, and then something else is to be told. And it may have been found out
                     // meanwhile that the replica has lost something.
                     let is_lost = self.assignments.lost.contains(&id);
                     let is_so = match place {
                         Place::In(dir) => !is_lost && self.directory_here(id).is_none_or(|here| here == dir),
                         Place::Lost => is_lost,
+                        Place::Restored => self.last_eligible(id) == Some(LastEligible::Restored),
                     };
                     if is_so {
                         self.assignments.untold.remove(&id);

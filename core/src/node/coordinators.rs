@@ -235,6 +235,7 @@ impl Node {
 
     /// A partition that a shard may live on is gone, or led by somebody else: whoever waits there has to look elsewhere.
     pub(crate) fn unload_shard(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        self.repairs.unloadable.remove(&id);
         if let Some(host) = HOSTS.iter().find(|host| (host.has)(self, id)) {
             (host.unload)(self, now, fx, id);
         }
@@ -242,6 +243,9 @@ impl Node {
 
     /// Reads on in a shard's log; serves the shard once its end is reached.
     fn load<S: Coordinator>(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        if self.repairs.unloadable.contains(&id) {
+            return;
+        }
         let Parts { shards, partitions, env } = S::parts(self);
         let loaded = load_shard(shards, partitions, &mut env.cx(now, fx), id);
         match loaded {

@@ -288,7 +288,7 @@ impl Node {
             (true, true) => {
                 self.compare_directory(id);
                 self.apply_partition_state(now, fx, id);
-                self.cut_damaged(now, fx, id);
+                self.follow_up_damage(now, fx, id);
             }
             // A reassignment has moved it away.
             (false, true) => self.remove_partition(now, fx, id),
@@ -368,6 +368,7 @@ impl Node {
         self.unload_shard(now, fx, id);
         self.opening.remove(&id);
         self.assignments.forget_loss(id);
+        self.repairs.forget(id);
         self.end_opening(fx, id);
         self.directories[usize::from(partition.dir)].held -= 1;
         self.forsake_move(now, fx, id);

@@ -197,8 +197,13 @@ impl Node {
     /// Whether this broker can serve, if it is let in.
     fn is_ready(&self) -> bool {
         // Before anything is opened, what has no place here may still be on its way out.
-        let are_open = self.phase >= Phase::Logs && self.opening.is_empty() && !self.is_clearing();
+        let are_open = self.phase >= Phase::Logs && self.are_logs_open() && !self.is_clearing();
         are_open || self.phase == Phase::Serving
+    }
+
+    /// Whether every log is in use, except those that need a serving broker to be restored.
+    fn are_logs_open(&self) -> bool {
+        self.opening.iter().all(|id| self.last_eligible(*id).is_some())
     }
 
     /// The controller has answered, or its answer is lost.
@@ -289,7 +294,7 @@ impl Node {
 
     /// Everything assigned is open: the controller may let this broker in.
     pub(crate) fn maybe_ask_in(&mut self, now: Now, fx: &mut Effects) {
-        if self.phase == Phase::Logs && self.opening.is_empty() {
+        if self.phase == Phase::Logs && self.are_logs_open() {
             self.hurry_lifecycle(now, fx);
         }
     }

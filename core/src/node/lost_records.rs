@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! found when the log is loaded: cut there and then, reported, used again when the metadata says so
-//! found while it is in use:     reported, if others are in sync; cut when the metadata says so
+//! found while it is in use:     reported when others are in sync; set aside when the metadata says so
 //! ```
 //!
 //! Either way the controller hears of it in the words of [`assignments`](super::assignments): the replica is neither in sync nor
 //! eligible, another one leads, and what is missing is copied from there. A replica in use that nobody else is in sync with goes on:
-//! who reads what is damaged is told so, and the rest is worth more than nothing.
+//! who reads what is damaged is told so, and the rest is worth more than nothing. [`repair`](super::repair) rebuilds the log.
 
 use alloc::format;
 
@@ -17,8 +17,9 @@ use crate::disk::{DiskError, DiskErrorKind};
 use crate::edge::{Effect, Effects};
 use crate::event::{Event, Reason};
 use crate::flaw::Flaw;
+use crate::image::LOST_DIRECTORY;
 use crate::log::Lost;
-use crate::node::{Node, Phase};
+use crate::node::{Node, Phase, RepairBug};
 use crate::replica::Partition;
 use crate::time::Now;
 use crate::types::{METADATA_PARTITION, Offset, TopicIdPartition};
@@ -57,7 +58,11 @@ impl Node {
 
     /// Synced records of a log in use are not what was written: at `offset`, or before it.
     pub(crate) fn on_damaged(&mut self, fx: &mut Effects, id: TopicIdPartition, offset: Offset) {
-        if !self.is_repairable(id) {
+        if id != METADATA_PARTITION {
+            let known = self.repairs.known_damage.entry(id).or_insert(offset);
+            *known = offset.min(*known);
+        }
+        if !self.is_repairable(id) || self.opening.contains(&id) {
             return;
         }
         if self.assignments.is_damaged(id) || self.env.config.has_flaw(Flaw::DamagedReplicaStaysEligible) {
@@ -68,7 +73,36 @@ impl Node {
         self.assignments.lose_in_use(id, offset);
     }
 
-    /// Cuts a log where it is damaged, once the metadata says that this replica does not count. It is copied from there on.
+    /// The state of a partition has changed, which may allow the next step in dealing with its damage.
+    pub(crate) fn follow_up_damage(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        let Some(log) = self.partitions.get(&id).map(|partition| &partition.log) else { return };
+        match self.repairs.known_damage.get(&id).copied().filter(|_| log.is_open()) {
+            Some(offset) if (log.log_start_offset()..log.log_end_offset()).contains(&offset) => {
+                self.on_damaged(fx, id, offset);
+            }
+            // Retention or a truncation has removed it.
+            Some(_) => {
+                self.repairs.known_damage.remove(&id);
+            }
+            None => {}
+        }
+        self.cut_damaged(now, fx, id);
+        self.maybe_settle_repair(now, fx, id);
+    }
+
+    /// A truncation may have met damage, and removed committed records. The replica is then not used until the controller knows.
+    pub(crate) fn report_truncation_loss(&mut self, fx: &mut Effects, id: TopicIdPartition) {
+        let Some(lost) = self.partitions.get_mut(&id).and_then(|it| it.log.take_truncation_loss()) else {
+            return;
+        };
+        if self.known_directory(id) == LOST_DIRECTORY {
+            return self.tell_loss(fx, id, lost);
+        }
+        self.opening.insert(id);
+        self.on_loss(fx, id, lost);
+    }
+
+    /// Sets a log aside where it is damaged, once the metadata says that this replica does not count. It is copied from there on.
     pub(crate) fn cut_damaged(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         let Some(offset) = self.assignments.damaged_at(id) else { return };
         let Some(partition) = self.partitions.get_mut(&id) else { return };
@@ -79,6 +113,12 @@ impl Node {
         self.assignments.restart(id);
         let (start, end) = (partition.log.log_start_offset(), partition.log.log_end_offset());
         let cx = &mut self.env.cx(now, fx);
+        let offset = self.repairs.known_damage.remove(&id).map_or(offset, |known| known.min(offset));
+        if !self.repairs.has_bug(RepairBug::DiscardsReplacedData) {
+            partition.begin_repair(cx, offset);
+            self.compare_directory(id);
+            return;
+        }
         if offset > start && offset < end && offset >= partition.log.superseded_end() {
             partition.truncate_to(cx, offset);
         } else {
@@ -98,6 +138,20 @@ impl Node {
         }
         if self.assignments.is_loss_unknown(id) {
             return; // Somebody else leads as soon as the controller knows, and loads what is whole.
+        }
+        let has_others = self.env.image.partition(id).is_some_and(|state| state.replicas.len() > 1);
+        if let Some(offset) = self.repairs.known_damage.get(&id).copied().filter(|_| has_others) {
+            // Another replica can take over when it has caught up, for which it needs this broker.
+            let segment = self.partitions[&id].log.segment_start(offset);
+            let partition = name.clone();
+            fx.push(Effect::Observe(Event::CorruptSegment {
+                partition,
+                segment,
+                offset,
+                is_repairable: false,
+            }));
+            self.repairs.unloadable.insert(id);
+            return;
         }
         let reason = format!("the log of {name} is corrupt before its end and cannot be loaded");
         self.halt(fx, Reason::Refused(reason));

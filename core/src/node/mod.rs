@@ -35,6 +35,7 @@ mod provisional;
 mod quorum;
 mod quotas;
 mod readiness;
+mod repair;
 mod replication;
 mod retained;
 mod scrub;
@@ -82,6 +83,8 @@ use crate::timer::{Timer, Timers};
 use crate::transaction::TransactionCoordinator;
 use crate::types::{BrokerId, LeaderEpoch, METADATA_PARTITION, TopicIdPartition, TopicPartition};
 
+#[doc(hidden)]
+pub use repair::RepairBug;
 pub use stop_check::StopView;
 
 pub(crate) use access::FilteredRequest;
@@ -93,6 +96,7 @@ pub(crate) use directory::{BOOTSTRAP, Directory, META_PROPERTIES, MetaProperties
 use lifecycle::Lifecycle;
 use metadata::Metadata;
 pub(crate) use peers::{Lost, PeerCall};
+pub(crate) use repair::is_lookup;
 use shares::Shares;
 pub use state_changes::{StateChange, StateChangeCount, StateChanges};
 pub(crate) use transactions::{Question, Verifier, Waiter};
@@ -166,6 +170,7 @@ pub struct Node {
     pub(crate) moves: moves::Moves,
     /// The background verification of the logs.
     scrubber: scrub::Scrubber,
+    repairs: repair::Repairs,
     /// Changes of brokers, leaders and ISRs, counted for the log.
     state_changes: Aside<StateChanges>,
     /// Partitions that are being deleted.
@@ -262,6 +267,7 @@ impl Node {
             assignments: assignments::Assignments::default(),
             moves: moves::Moves::default(),
             scrubber: scrub::Scrubber::default(),
+            repairs: repair::Repairs::default(),
             state_changes: Aside::default(),
             deleting: SortedMap::new(),
             unnamed: Vec::new(),
@@ -373,7 +379,7 @@ impl Node {
             Owner::Log(id, _) => self.on_log(now, fx, id, op, result),
             Owner::Quorum(_) => self.on_quorum_disk(now, fx, op, result),
             Owner::Move(id, _) => self.on_move_disk(now, fx, id, op, result),
-            Owner::Scrub(id) => self.on_scrub_read(now, fx, id, result),
+            Owner::Scrub(id) => self.on_uncached_read(now, fx, id, result),
             Owner::Journal(..) => unreachable!("the journal takes the completions of its own operations"),
         }
     }
@@ -407,6 +413,9 @@ impl Node {
         }
         if woken.written {
             self.agenda.look_at(id);
+        }
+        if woken.planned {
+            self.lower_recovery_point(now, fx, id);
         }
         if woken.lowered {
             // The checkpoint speaks of records that are lost. It is not left to be believed by the next life, when others

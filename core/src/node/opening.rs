@@ -108,18 +108,27 @@ impl Node {
         if let Some(lost) = self.partitions[&id].log.lost() {
             self.on_loss(fx, id, lost);
         }
+        self.resume_repair(now, id);
         self.maybe_use(now, fx, id);
     }
 
     /// Uses a log that is open, if the controller knows its directory.
     pub(crate) fn maybe_use(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         let is_open = self.partitions.get(&id).is_some_and(|partition| partition.log.is_open());
-        if !is_open || !self.compare_directory(id) {
+        if !is_open {
+            return;
+        }
+        if !self.compare_directory(id) {
+            // The replica needs the other brokers to restore its log, and they may need this one.
+            if self.last_eligible(id).is_some() {
+                self.maybe_ask_in(now, fx);
+            }
             return;
         }
         self.opening.remove(&id);
         self.partitions.get_mut(&id).expect("it is open").be_placed();
         self.apply_partition_state(now, fx, id);
+        self.follow_up_damage(now, fx, id);
         self.end_opening(fx, id);
         self.maybe_ask_in(now, fx);
         self.on_used(now, fx, id);

@@ -8,6 +8,7 @@ use klamm_wire::messages::{self, Response};
 use crate::connection::Ticket;
 use crate::edge::{Address, Channel, Client, ConnId, Effects, Purpose, Request};
 use crate::node::assignments::Place;
+use crate::node::repair::Attempt;
 use crate::node::shares::Waiting;
 use crate::node::survey::End;
 use crate::node::{Node, Phase, Question, replication};
@@ -50,6 +51,8 @@ pub(crate) enum PeerCall {
     QuorumReport(u64),
     /// Whether a broker serves requests, for a stop check.
     Ping(u64),
+    /// For an intact copy of a batch.
+    Lookup(alloc::boxed::Box<Attempt>),
 }
 
 /// The answer is lost; what was asked for may have happened or not.
@@ -139,6 +142,7 @@ impl Node {
             PeerCall::Verification(asked) => self.on_verification_answer(now, fx, asked, answer),
             PeerCall::Ends(number, end) => self.on_survey_answer(fx, number, end, answer),
             PeerCall::QuorumReport(number) => self.on_quorum_report(number, answer),
+            PeerCall::Lookup(attempt) => self.on_lookup_answer(now, fx, *attempt, answer),
             PeerCall::Ping(number) => self.on_ping(channel.node, number, answer.is_ok()),
         }
     }

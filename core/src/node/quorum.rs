@@ -101,6 +101,17 @@ impl Node {
 
     /// The metadata log has been cut, or begins anew.
     pub(crate) fn on_metadata_truncated(&mut self, now: Now, fx: &mut Effects) {
+        let partition =
+            self.partitions.get_mut(&METADATA_PARTITION).expect("the metadata log is always here");
+        if let Some(lost) = partition.log.take_truncation_loss() {
+            self.tell_loss(fx, METADATA_PARTITION, lost);
+            // A voter can begin to abstain only at its start. The checkpoint still says what it had.
+            if self.env.config.roles.controller {
+                let reason = "the metadata log is corrupt, and this node must not vote with it; start the node \
+                              again, and it copies the lost records from the quorum";
+                return self.halt(fx, crate::event::Reason::Refused(reason.into()));
+            }
+        }
         if let Some(provisional) = &mut self.metadata.provisional {
             provisional.truncate(&self.env.image, self.partitions[&METADATA_PARTITION].log.log_end_offset());
         }

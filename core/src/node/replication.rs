@@ -253,11 +253,13 @@ impl Node {
             ErrorCode::FENCED_LEADER_EPOCH => {
                 self.fetchers.get_mut(&leader).expect("the leader that answered has a fetcher").stop(id);
             }
-            _ => self.fetchers.get_mut(&leader).expect("the leader that answered has a fetcher").delay(
-                id,
-                now.monotonic,
-                backoff_ms_max,
-            ),
+            error => {
+                let fetcher = self.fetchers.get_mut(&leader).expect("the leader that answered has a fetcher");
+                fetcher.delay(id, now.monotonic, backoff_ms_max);
+                if error == ErrorCode::CORRUPT_MESSAGE {
+                    self.on_corrupt_fetch(now, fx, id);
+                }
+            }
         }
     }
 
@@ -366,8 +368,13 @@ impl Node {
 
     /// A log is cut, or empty: goes on fetching.
     pub(crate) fn on_truncated(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        self.resume_repair(now, id);
+        self.report_truncation_loss(fx, id);
         // Meanwhile this node may have been made the leader, which waited for the log.
-        self.apply_partition_state(now, fx, id);
+        match self.opening.contains(&id) {
+            true => self.maybe_use(now, fx, id),
+            false => self.apply_partition_state(now, fx, id),
+        }
         self.cut_damaged(now, fx, id);
         self.fetch_on(now, fx, id);
     }

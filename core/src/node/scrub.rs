@@ -4,12 +4,12 @@
 //! see [`lost_records`](super::lost_records). Design: `docs/decisions/0016-segments-are-scrubbed-in-the-background.md`.
 
 use alloc::collections::VecDeque;
-use alloc::vec;
 
-use crate::disk::{DiskDone, DiskError, Owner, StepDone};
+use crate::disk::{DiskDone, DiskError, StepDone};
 use crate::edge::{Effect, Effects};
 use crate::event::Event;
 use crate::log::{ScrubFault, ScrubStep};
+use crate::node::repair::Reader;
 use crate::node::{Node, Phase};
 use crate::time::Now;
 use crate::timer::Timer;
@@ -72,7 +72,7 @@ impl Node {
                 partition.log.begin_scrub();
             }
             match partition.log.next_scrub_step(chunk) {
-                ScrubStep::Read(step) => return self.env.cx(now, fx).disk(Owner::Scrub(id), vec![step]),
+                ScrubStep::Read(step) => return self.read_uncached(now, fx, id, step, Reader::Scrubber),
                 ScrubStep::Wait => return self.arm_scrub(now, RETRY_MS),
                 ScrubStep::Verified(end) => {
                     let log_start_offset = partition.log.log_start_offset();

@@ -175,6 +175,7 @@ impl Node {
             Timer::Retention => self.apply_retention(now, fx),
             Timer::Compaction => self.compact_next(now, fx),
             Timer::Scrub => self.continue_scrub(now, fx),
+            Timer::Repair(id) => self.continue_repair(now, fx, id),
             Timer::DeleteFiles(id) => {
                 let partition = self.partitions.get_mut(&id).or_else(|| self.deleting.get_mut(&id));
                 if let Some(partition) = partition {

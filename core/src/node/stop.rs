@@ -121,7 +121,7 @@ impl Node {
     fn offsets(&self, dir: DirIndex, checkpoint: Checkpoint) -> Vec<(TopicPartition, Offset)> {
         let directory = &self.directories[usize::from(dir)];
         let of = |partition: &Partition| match checkpoint {
-            Checkpoint::RecoveryPoint => partition.log.recovery_point(),
+            Checkpoint::RecoveryPoint => partition.log.vouched_end(),
             Checkpoint::LogStartOffset => partition.log.log_start_offset(),
             Checkpoint::HighWatermark => partition.high_watermark(),
         };

@@ -59,7 +59,7 @@ impl Node {
         let here = here.filter(|partition| partition.dir == dir);
         let here = here.filter(|partition| partition.log.is_loaded() || partition.log.is_being_cut());
         let mut entries: Vec<_> =
-            here.map(|partition| (partition.name.clone(), partition.log.recovery_point())).collect();
+            here.map(|partition| (partition.name.clone(), partition.log.vouched_end())).collect();
         entries.sort();
         let text = checkpoint::encode_offsets(entries.iter().map(|(name, offset)| (name, *offset)));
         let steps = DiskStep::replace(&directory.path(SYNCED_OFFSETS), alloc::vec![text]);

@@ -111,6 +111,8 @@ pub(crate) struct Woken {
     pub(crate) failed: Option<DiskError>,
     /// Synced records are not what was written: at this offset, or before it.
     pub(crate) damaged: Option<Offset>,
+    /// The plan of a repair is durable.
+    pub(crate) planned: bool,
     /// Where the log ends, and where it would have to end at least.
     pub(crate) short: Option<(Offset, Offset)>,
 }
@@ -447,6 +449,7 @@ impl Partition {
                 LogEvent::Renamed => woken.renamed = true,
                 LogEvent::Deleted => woken.deleted = true,
                 LogEvent::Damaged(offset) => woken.damaged = Some(offset),
+                LogEvent::RepairPlanned => woken.planned = true,
                 LogEvent::Failed(error) => woken.failed = Some(error),
                 LogEvent::Short { end, expected } => woken.short = Some((end, expected)),
             }
@@ -512,6 +515,15 @@ impl Partition {
         };
         follower.truncating = true;
         self.log.truncate_to(cx, end);
+    }
+
+    /// Begins to set aside the damaged part of the log: it is not read, written or fetched until [`Woken::truncated`].
+    pub(crate) fn begin_repair(&mut self, cx: &mut Cx<'_>, offset: Offset) {
+        let Role::Follower(follower) = &mut self.role else {
+            panic!("{}: only a follower sets its records aside", self.name)
+        };
+        follower.truncating = true;
+        self.log.begin_repair(cx, offset);
     }
 
     /// Begins to empty the log: it is not read, written or fetched until [`Woken::truncated`].

@@ -82,7 +82,9 @@ impl Log {
         let end = self.pass().group.end;
         self.pass().stage = Stage::Replacing;
         self.is_copied = false;
-        self.scrub.take_if(|cursor| (base..end).contains(&cursor.segment()));
+        for cursor in [&mut self.scrub, &mut self.read_back] {
+            cursor.take_if(|cursor| (base..end).contains(&cursor.segment()));
+        }
         self.emit(cx, LogOp::Replace { base, end }, steps);
         Vec::new()
     }

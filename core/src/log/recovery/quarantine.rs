@@ -1,7 +1,8 @@
 //! Records that were synced and are not whole any more: what stands where they were is kept for whoever wants to look at it.
 //!
 //! A segment that is cut off whole gets another name. Of the one that is shortened, what stands behind the cut is copied first, so
-//! that a crash in between leaves the segment as it was found. Nothing removes these files but the deletion of the partition.
+//! that a crash in between leaves the segment as it was found. No file is ever replaced. Those of damage that a start has found first
+//! have no tag, and stay until the partition is deleted; see [`salvage`](crate::log::salvage) for the others.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -9,12 +10,13 @@ use core::ops::Range;
 
 use bytes::Bytes;
 
-use super::Expected;
+use super::{Expected, Stop};
 use crate::cx::Cx;
 use crate::disk::{DiskStep, Path};
+use crate::log::salvage::{Former, KeptName, Tag};
 use crate::log::segment::Suffix;
-use crate::log::{Log, LogEvent, Opening, Phase};
-use crate::types::Offset;
+use crate::log::{Log, LogEvent, Lost, Opening, Phase};
+use crate::types::{METADATA_PARTITION, Offset};
 
 /// How much of the shortened segment is copied.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -23,14 +25,89 @@ pub(super) enum Progress {
     Untouched,
     /// Up to this position of the segment.
     Copied(u64),
-    Done,
+    /// Whether there was anything to copy.
+    Done(bool),
+}
+
+/// How the files are named that one load keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Keeping {
+    tag: Option<Tag>,
+    /// The tag is used only where the name without it is taken.
+    prefers_untagged: bool,
 }
 
 impl Log {
+    /// Whether the log has lost records, or is truncated for a repair. Notes the loss, and plans the repair.
+    pub(super) fn keeps_what_is_removed(&mut self, cx: &mut Cx<'_>) -> bool {
+        if self.loader().keeping.is_some() {
+            return true;
+        }
+        let (end, compacted_end, owed_end) = (self.log_end_offset, self.compacted_end(), self.owed_end());
+        let (opening, stop) = (self.loader().opening, self.loader().stop);
+
+        let synced_end = match (opening.truncate_to, stop) {
+            (None, _) => opening.synced_end.max(owed_end),
+            (Some(_), Some(Stop::Truncation)) => 0,
+            (Some(_), None) if end < compacted_end => 0,
+            (Some(wanted), _) => wanted,
+        };
+        if end < synced_end {
+            self.lost = Some(Lost { log_end_offset: end, synced_end });
+            self.has_unreported_loss = opening.truncate_to.is_some();
+        }
+
+        let lost_from = self.lost_beginning(&opening).or((end < synced_end).then_some(end));
+        if lost_from.is_none() && !self.is_keeping {
+            return false;
+        }
+        let prefers_untagged = opening.truncate_to.is_none() && !self.is_in_repair();
+        if let Some(lost_from) = lost_from {
+            let epochs = core::mem::take(&mut self.loader().former_epochs);
+            let newest_start = epochs.entries().last().map_or(0, |newest| newest.start_offset);
+            let former = Former {
+                epochs,
+                epochs_end: end.max(newest_start + 1),
+                end: end.max(synced_end),
+                compacted_end,
+                untagged_from: if prefers_untagged { lost_from } else { Offset::MAX },
+            };
+            self.plan_repair(cx, former);
+        }
+
+        let tag = self.draw_tag(cx);
+        // The quorum repairs the metadata log.
+        self.plan.take_if(|_| self.name.id == METADATA_PARTITION);
+        self.loader().keeping = Some(Keeping { tag, prefers_untagged });
+        true
+    }
+
+    /// The name under which the bytes from `base` on are kept.
+    fn kept_path(&mut self, base: Offset) -> Path {
+        let loader = self.loader();
+        let Keeping { tag, prefers_untagged } = loader.keeping.expect("this load keeps what it removes");
+        let is_untagged = prefers_untagged && !loader.untagged.contains(&base);
+        self.files.file(&KeptName { base, tag: tag.filter(|_| !is_untagged) }.text())
+    }
+
+    /// The step that keeps a whole segment.
+    pub(super) fn keep_segment(&mut self, base: Offset) -> DiskStep {
+        DiskStep::Rename { from: self.files.segment(base, Suffix::Log), to: self.kept_path(base) }
+    }
+
+    /// The step that gives the copy of the shortened segment's end its name: the first offset that is lost.
+    pub(super) fn name_aside(&mut self) -> Option<DiskStep> {
+        let is_copied = self.loader().aside == Progress::Done(true);
+        // The next segment begins at the same offset if nothing but garbage lay before it.
+        let end = self.log_end_offset;
+        let is_taken = self.loader().cut.as_ref().is_some_and(|cut| cut.removed.contains(&end));
+        (is_copied && !is_taken).then(|| DiskStep::Rename { from: self.aside(), to: self.kept_path(end) })
+    }
+
     /// Copies what is about to be cut off the last segment, if it is lost; whether the disk has to answer first.
     pub(super) fn sets_aside(&mut self, cx: &mut Cx<'_>) -> bool {
         let cut = self.loader().cut.as_ref().and_then(|cut| cut.shortened);
-        if cut.is_none() || self.loader().aside == Progress::Done {
+        if cut.is_none() || matches!(self.loader().aside, Progress::Done(_)) {
             return false;
         }
         let position = self.active_segment().size;
@@ -45,12 +122,11 @@ impl Log {
         let Progress::Copied(position) = self.loader().aside else {
             panic!("the disk copied damaged records that nobody asked it to copy")
         };
+        let begins = self.active_segment().size;
         if bytes.is_empty() {
-            self.loader().aside = Progress::Done;
+            self.loader().aside = Progress::Done(position > begins);
             return self.repair(cx);
         }
-        let begins = self.active_segment().size;
-        self.loader().damaged_files += usize::from(position == begins);
         let next = position + bytes.len() as u64;
         self.loader().aside = Progress::Copied(next);
         let path = self.aside();
@@ -68,9 +144,9 @@ impl Log {
         DiskStep::Read { path, position, length: u64::from(cx.config.read_chunk_bytes).max(1) }
     }
 
-    /// Where the end of the shortened segment goes: named by the first offset that is lost.
+    /// Where the end of the shortened segment is copied to. The next load removes a copy that a crash has interrupted.
     fn aside(&self) -> Path {
-        self.files.damaged(self.log_end_offset)
+        self.files.file("damaged.tmp")
     }
 
     /// The segment in front of one whose `.log` file is gone or emptied while others of its files are there.

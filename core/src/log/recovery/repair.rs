@@ -63,11 +63,11 @@ impl Log {
             self.load(cx, Opening { recovery_point: None, ..loader.opening });
             return Vec::new();
         }
-        if loader.opening.truncate_to.is_none() && end < loader.opening.synced_end {
-            self.lost = Some(Lost { log_end_offset: end, synced_end: loader.opening.synced_end });
+        if self.keeps_what_is_removed(cx) {
             if self.sets_aside(cx) {
                 return Vec::new();
             }
+            steps.extend(self.write_plan());
         }
         if let Some(cut) = &loader.cut {
             self.apply_cut(cx, cut, &mut steps);
@@ -135,16 +135,17 @@ impl Log {
 
     /// Takes the torn end off the disk: later segments first, so that a crash in between leaves the tear.
     fn apply_cut(&mut self, cx: &mut Cx<'_>, cut: &Cut, steps: &mut Vec<DiskStep>) {
+        let keeps = self.loader().keeping.is_some();
+        steps.extend(self.name_aside());
         for base in cut.removed.iter().rev() {
+            if keeps {
+                steps.push(self.keep_segment(*base));
+            }
             let suffixes = [Suffix::Log, Suffix::Index, Suffix::TimeIndex, Suffix::TxnIndex];
             let remove = |suffix| DiskStep::Remove { path: self.files.segment(*base, suffix) };
-            if self.lost.is_some() {
-                let from = self.files.segment(*base, Suffix::Log);
-                steps.push(DiskStep::Rename { from, to: self.files.damaged(*base) });
-            }
             steps.extend(suffixes.map(remove));
         }
-        if !cut.removed.is_empty() || self.lost.is_some() {
+        if !cut.removed.is_empty() || keeps {
             steps.push(DiskStep::SyncDir { path: self.files.directory() });
         }
         let active = self.active_segment();
@@ -152,7 +153,7 @@ impl Log {
             let path = self.files.segment(active.base, Suffix::Log);
             steps.push(DiskStep::Truncate { path, length: active.size });
         }
-        if self.is_being_cut() || self.lost.is_some() {
+        if self.is_being_cut() || keeps {
             return; // On purpose, and told when it began; or told as what it is.
         }
         cx.observe(Event::TornTail {
@@ -172,8 +173,7 @@ impl Log {
         if let Some(wanted) = begins_anew {
             for segment in core::mem::take(&mut self.segments) {
                 if lost_beginning.is_some() && segment.size > 0 {
-                    let from = self.files.segment(segment.base, Suffix::Log);
-                    steps.push(DiskStep::Rename { from, to: self.files.damaged(segment.base) });
+                    steps.push(self.keep_segment(segment.base));
                 }
                 let suffixes = [Suffix::Log, Suffix::Index, Suffix::TimeIndex, Suffix::TxnIndex];
                 let remove = |suffix| DiskStep::Remove { path: self.files.segment(segment.base, suffix) };

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use klamm_wire::batch::{BatchHeader, BatchView};
 
-use super::{Expected, Mode, Scan};
+use super::{Expected, Mode, Scan, Stop};
 use crate::cx::Cx;
 use crate::disk::DiskStep;
 use crate::flaw::Flaw;
@@ -136,7 +136,12 @@ impl Log {
                 verified => verified,
             };
             match batch {
-                Ok(header) if header.last_offset() >= end => break Some(None),
+                Ok(header) if header.last_offset() >= end => {
+                    if self.follows(scan.mode, &header, next) {
+                        self.loader().stop = Some(Stop::Truncation);
+                    }
+                    break Some(None);
+                }
                 Ok(header)
                     if self.follows(scan.mode, &header, next)
                         && i32::try_from(header.last_offset() - base).is_ok() =>
@@ -231,6 +236,7 @@ impl Log {
             Mode::Reindex => self.end_scan(cx),
             Mode::Recover if loader.opening.clean && segment < last => self.end_scan(cx),
             Mode::Recover => {
+                loader.stop.get_or_insert(Stop::Damage);
                 self.cut(segment, Some(position));
                 self.end_scan(cx)
             }
