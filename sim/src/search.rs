@@ -164,8 +164,11 @@ fn strike_behind(random: &mut Stream, run: &Tried) -> Option<Wanted> {
     let at = random.pick(&in_chaos).after_nanos(random.scaled(BEHIND.0, BEHIND.1));
     let is_out = |fault: usize| run.options.without.iter().any(|name| *name == TABLE[fault].name);
     let wanted = |fault| Wanted { fault, is_more: true, when: When::At(vec![at]) };
-    let all =
-        (0..TABLE.len()).filter(|fault| TABLE[*fault].mix == Mix::Promise && !is_out(*fault)).map(wanted);
+    // Asking for corruption would draw another cluster.
+    let is_harmless = |fault: usize| {
+        TABLE[fault].mix == Mix::Promise && TABLE[fault].name != crate::faults::CORRUPT_BATCHES
+    };
+    let all = (0..TABLE.len()).filter(|fault| is_harmless(*fault) && !is_out(*fault)).map(wanted);
     let fitting: Vec<Wanted> =
         all.filter(|wanted| wanted.fits(plan.machines.len(), plan.mix).is_ok()).collect();
     if fitting.is_empty() { None } else { Some(random.pick(&fitting).clone()) }

@@ -19,6 +19,7 @@ pub mod metadata;
 pub mod order;
 pub(crate) mod pipelines;
 pub mod reads;
+pub(crate) mod repairs;
 pub mod replies;
 pub mod retention;
 pub(crate) mod scrubs;

@@ -70,7 +70,7 @@ fn overlooked(
 }
 
 /// The offset behind the last valid batch of a segment, if other bytes follow it.
-fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
+pub(super) fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
     while !bytes.is_empty() {
         let Some((size, next)) = valid_batch(bytes) else { return Some(offset) };
         (bytes, offset) = (&bytes[size..], next);
@@ -79,7 +79,7 @@ fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
 }
 
 /// The size of the first batch and the offset behind it, if it is complete and its CRC matches.
-fn valid_batch(bytes: &[u8]) -> Option<(usize, Offset)> {
+pub(crate) fn valid_batch(bytes: &[u8]) -> Option<(usize, Offset)> {
     let word = |at: usize| Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
     let size = usize::try_from(word(8)?).ok()?.checked_add(12).filter(|size| *size >= HEADER_SIZE)?;
     let next = i64::from_be_bytes(*bytes.first_chunk()?).checked_add(i64::from(word(23)?) + 1)?;

@@ -257,6 +257,15 @@ impl File {
         has_content
     }
 
+    /// Flips bits in a byte of a batch, if the batch is durable at that position. Returns whether it is.
+    pub(crate) fn flip(&mut self, (position, batch): (usize, &[u8]), byte: usize, mask: u8) -> bool {
+        let is_durable = self.durable.get(position..position + batch.len()) == Some(batch);
+        if is_durable {
+            self.turn_over(position + byte, mask);
+        }
+        is_durable
+    }
+
     fn turn_over(&mut self, index: usize, mask: u8) {
         self.durable[index] ^= mask;
         self.damaged = true;

@@ -65,6 +65,31 @@ impl Disk {
         hit
     }
 
+    /// Flips bits in a byte of the batch at a position of a segment, if the batch is durable there. Returns whether it is.
+    pub(crate) fn flip(&mut self, path: &Path, batch: (usize, &[u8]), byte: usize, mask: u8) -> bool {
+        let file = self.tree.find(path).and_then(|id| self.tree.file(id));
+        let hit = file.is_some_and(|file| file.flip(batch, byte, mask));
+        self.counters.damaged_at_rest += u64::from(hit);
+        hit
+    }
+
+    /// The offset up to which the checkpoints say that a log is synced.
+    pub(crate) fn vouched_end(&self, dir: DirIndex, partition: &TopicPartition) -> Offset {
+        let texts = SYNCED.iter().filter_map(|name| self.tree.content(&Path::new(dir, *name)));
+        let entries = texts.filter_map(|text| parse_offsets(text).ok()).flatten();
+        entries.filter(|(name, _)| name == partition).map(|(_, offset)| offset).max().unwrap_or(0)
+    }
+
+    /// The contents of a log's files whose names end so.
+    pub(crate) fn files(&self, dir: DirIndex, log: &str, suffix: &str) -> std::vec::IntoIter<&[u8]> {
+        self.tree.files_in(dir, log, suffix).map(File::bytes).collect::<Vec<_>>().into_iter()
+    }
+
+    /// The contents of a log directory's journal.
+    pub(crate) fn journal_files(&self, dir: DirIndex) -> impl Iterator<Item = &[u8]> {
+        klamm_core::journal::FILES.iter().filter_map(move |name| self.tree.content(&Path::new(dir, *name)))
+    }
+
     /// Makes one sector unreadable until it is written again. Returns whether there was one.
     pub fn lose_sector(&mut self) -> bool {
         self.damage_any(File::lose_sector)

@@ -5,6 +5,7 @@
 
 mod bridge;
 mod clock_jump;
+mod corrupt_batches;
 mod crash;
 mod cut_brokers;
 mod cut_controllers;
@@ -59,6 +60,7 @@ use crate::network::{Host, Links, NodeId, Trouble};
 use crate::random::Stream;
 use crate::world::{Event, World};
 
+pub(crate) use corrupt_batches::NAME as CORRUPT_BATCHES;
 pub(crate) use given_up::give_up;
 pub(crate) use late_message::{abandon, delay_request};
 pub(crate) use lost_request::loses_request;
@@ -73,6 +75,10 @@ pub const SWARM: &str = "swarm";
 
 /// In [`Options::without`](crate::run::Options::without): the final audit does not cut the power, and reads everything only once.
 pub const AUDIT_POWER_LOSS: &str = "audit-power-loss";
+
+/// In [`Options::without`](crate::run::Options::without): injects the bug that a repair deletes the log from the damaged batch on,
+/// and copies only from the leader.
+pub const LOSSLESS_REPAIR: &str = "lossless-repair";
 
 /// Which runs a fault belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -209,6 +215,7 @@ pub const TABLE: &[FaultKind] = &[
     processes::CLOCK_JUMP,
     processes::HTTP,
     processes::CALLS,
+    corrupt_batches::KIND,
 ];
 
 /// The fault of that name.
@@ -218,7 +225,7 @@ pub fn find(name: &str) -> Option<usize> {
 
 /// Whether a run can be done without this: a fault, or the draw which of them there are.
 pub fn can_be_left_out(name: &str) -> bool {
-    name == SWARM || name == AUDIT_POWER_LOSS || find(name).is_some()
+    [SWARM, AUDIT_POWER_LOSS, LOSSLESS_REPAIR].contains(&name) || find(name).is_some()
 }
 
 /// A strike that has happened.
@@ -285,6 +292,8 @@ pub struct Faults {
     pub(crate) has_damaged_voter: bool,
     /// The one machine whose copies may be damaged, where there are others.
     pub(crate) victim: Option<NodeId>,
+    /// The batches that were corrupted while another replica had them intact.
+    pub(crate) corruptions: Vec<crate::checkers::repairs::Corruption>,
     /// Its disk as it was in some life, by the epoch of that.
     pub(crate) backup: Option<(Offset, DiskImage)>,
 }

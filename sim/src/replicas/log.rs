@@ -122,6 +122,8 @@ pub(crate) struct ReplicaLog {
     pub(crate) opened: bool,
     /// The power went: what there is will be known when the log is loaded.
     pub(crate) in_doubt: bool,
+    /// If a batch was corrupted here, the highest synced offset since then. A leader may count it until it hears of the repair.
+    pub(super) synced_despite_corruption: Option<Offset>,
     /// Of what was lost, what was seen to be replicated back before a restart.
     restored: Option<Lost>,
     /// What was lost for certain before the present doubt.

@@ -230,7 +230,11 @@ impl Replicas {
         let log = truth.log_mut(node);
         match purpose {
             LogOp::Append { end } => log.written_end = log.written_end.max((*end).min(log.end)),
-            LogOp::Sync { end } => log.synced_end = log.synced_end.max((*end).min(log.end)),
+            LogOp::Sync { end } => {
+                log.synced_end = log.synced_end.max((*end).min(log.end));
+                log.synced_despite_corruption =
+                    log.synced_despite_corruption.map(|it| it.max(log.synced_end));
+            }
             LogOp::Close => log.synced_end = log.end,
             LogOp::Replace { .. } => log.is_replaced = false,
             _ => {}
@@ -397,6 +401,14 @@ impl Replicas {
             // What was lost before may be replicated back since it was looked at last.
             let _difference = truth.compare(node, committed_end);
             truth.log_mut(node).damage(vouched, committed_end);
+        }
+    }
+
+    /// A batch of a node's log is corrupt, and intact elsewhere. That excuses no loss.
+    pub(crate) fn on_corrupted(&mut self, node: NodeId, name: &TopicPartition) {
+        if let Some(index) = self.named(node, name) {
+            let log = self.partitions[index].log_mut(node);
+            log.synced_despite_corruption = log.synced_despite_corruption.max(Some(log.end));
         }
     }
 

@@ -504,7 +504,10 @@ impl Truth {
             }
             if self.terms.held_end(log) >= end && self.compare(node, end).is_ok() {
                 holding += 1;
-            } else if self.logs[node].as_ref().is_some_and(|log| log.has_lost(end - 1)) {
+            } else if self.logs[node]
+                .as_ref()
+                .is_some_and(|log| log.has_lost(end - 1) || log.synced_despite_corruption >= Some(end))
+            {
                 lost += 1;
             }
         }

@@ -302,6 +302,14 @@ pub(super) fn controllers_are_registered(world: &mut World) -> Result<(), Violat
     )
 }
 
+/// Batches that were corrupted while another replica had them intact are repaired everywhere, without an operator.
+pub(super) fn replicas_are_repaired(world: &mut World) -> Result<(), Violation> {
+    if world.faults.corruptions.is_empty() {
+        return Ok(());
+    }
+    demand_all(world, "the repair of all replicas", |world| crate::checkers::repairs::unrepaired(world))
+}
+
 /// Every replica holds what was committed.
 pub(super) fn replicas_agree(world: &mut World) -> Result<(), Violation> {
     wait_for_ready(world)?;

@@ -11,7 +11,7 @@ use crate::checkers::Violation;
 use crate::clock::Time;
 use crate::coverage::{Coverage, Point};
 use crate::failover::Failovers;
-use crate::faults::{Decision, FaultKind, TABLE, Wanted};
+use crate::faults::{CORRUPT_BATCHES, Decision, FaultKind, TABLE, Wanted};
 use crate::hash::Digest;
 use crate::ledger::{Fate, RecordCounts, Tally};
 use crate::near::{Goal, Near};
@@ -50,7 +50,7 @@ pub struct Options {
     pub workload: Option<Selection>,
 }
 
-pub use crate::faults::AUDIT_POWER_LOSS;
+pub use crate::faults::{AUDIT_POWER_LOSS, LOSSLESS_REPAIR};
 
 /// The trace line with which the power loss of the final audit begins.
 pub const AUDIT_LINE: &str = "** final audit: all nodes lose power, restart, and are read again";
@@ -67,9 +67,20 @@ impl Options {
         if let Some(selection) = &self.workload {
             return workload::play::plans(seed, self, selection).swap_remove(0).1;
         }
-        let mut plan = Plan::draw_without(seed, self.flaw, self.size, &self.cuts_with_wanted());
+        let cuts = self.cuts_with_wanted();
+        let mut plan = match self.size {
+            Size::Any | Size::Many if self.corrupts_batches() => {
+                Plan::draw_for_repairs(seed, self.flaw, &cuts)
+            }
+            size => Plan::draw_without(seed, self.flaw, size, &cuts),
+        };
         self.choose_faults(&mut plan, false);
         plan
+    }
+
+    /// Whether the fault that strikes only on request is wanted.
+    fn corrupts_batches(&self) -> bool {
+        self.wanted.iter().any(|wanted| wanted.kind().name == CORRUPT_BATCHES)
     }
 
     /// The plan in words, with every cluster.
@@ -88,7 +99,10 @@ impl Options {
     /// The faults that such runs can have, with their indexes in the [`TABLE`].
     pub fn fault_kinds(&self) -> impl Iterator<Item = (usize, &'static FaultKind)> + use<> {
         let has_processes = self.workload.is_some();
-        TABLE.iter().enumerate().filter(move |(_, kind)| has_processes || !kind.is_for_processes())
+        let corrupts = self.corrupts_batches();
+        let kinds =
+            TABLE.iter().enumerate().filter(move |(_, kind)| has_processes || !kind.is_for_processes());
+        kinds.filter(move |(_, kind)| corrupts || kind.name != CORRUPT_BATCHES)
     }
 
     /// Sets the workload and the injected bug by their names, as commands and files have them.
@@ -251,6 +265,8 @@ pub(crate) fn world_for(plan: &Plan, options: &Options) -> World {
     world.goes_on = options.goes_on;
     world.faults.spares_start_up = plan.cuts.start_up_faults;
     world.has_audit_power_loss = !options.without.iter().any(|name| name == AUDIT_POWER_LOSS);
+    let has_bug = options.without.iter().any(|name| name == LOSSLESS_REPAIR);
+    world.repair_bug = has_bug.then_some(klamm_core::node::RepairBug::DiscardsReplacedData);
     world.patience_ms = options.cuts.patience_ms.unwrap_or(world.patience_ms);
     if let Some(detail) = options.trace {
         world.keep_trace(Trace::new(detail, TRACE_LINES));

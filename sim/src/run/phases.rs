@@ -198,6 +198,7 @@ fn come_to_rest(world: &mut World) -> Result<(), Violation> {
     )?;
     liveness::voters_are_found(world)?;
     liveness::controllers_are_registered(world)?;
+    liveness::replicas_are_repaired(world)?;
     liveness::replicas_agree(world)
 }
 

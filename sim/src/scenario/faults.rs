@@ -11,6 +11,8 @@ use crate::world::{PacketRule, World};
 
 /// Causes of trouble behind those of random runs.
 const FIRST_CAUSE: usize = TABLE.len() + 1;
+/// The number of the first trouble's random stream. It is fixed, so that a new kind of fault changes no scenario's run.
+const FIRST_STREAM: u64 = 55;
 
 impl Stage<'_> {
     pub(super) fn strike(&mut self, world: &mut World, step: &Step, fault: &Fault) -> Result<(), Violation> {
@@ -79,7 +81,8 @@ impl Stage<'_> {
                 };
                 let cause = FIRST_CAUSE + self.harms.len();
                 self.harms.push(name.clone());
-                let random = &mut Stream::numbered(self.seed, "harm", cause as u64);
+                let random =
+                    &mut Stream::numbered(self.seed, "harm", FIRST_STREAM + self.harms.len() as u64 - 1);
                 let change = world.network.trouble(world.now(), cause, links, trouble, random);
                 world.on_links_changed(change, random);
                 Ok(())

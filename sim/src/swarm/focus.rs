@@ -228,6 +228,25 @@ const DAMAGED_REPLICA: Focus = Focus {
     ..LITTLE
 };
 
+/// Two or three replicas whose batches are corrupted. No seed draws it.
+pub(super) const REPAIRS: Focus = Focus {
+    name: "corruption on several replicas",
+    weights: (0, 0),
+    clusters: &[THREE, THREE_AND_CONTROLLER],
+    compaction: 0,
+    clients: &[(ClientKind::Senders, 300_000), (ClientKind::Committers, 300_000)],
+    faults: &["crash", "power-loss", "orderly-stop", "isolate"],
+    config: |random, config| {
+        notice_soon(random, config);
+        (config.flush_policy, config.topic.flush_policy) = (FlushPolicy::Synced, FlushPolicy::Synced);
+        config.synced_checkpoint_interval_ms = draw_ms(random, 10, 200);
+        config.scrub_interval_ms = draw_ms(random, 200, 5_000);
+    },
+    topic: topics::replicate_safely,
+    workload: |random, workload| workload.spread_records(random),
+    ..LITTLE
+};
+
 /// A calm cluster, because the fault needs a working quorum, and a metadata log whose synced offset is checkpointed.
 const DAMAGED_VOTER: Focus = Focus {
     name: "a damaged voter",

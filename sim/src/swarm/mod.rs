@@ -218,6 +218,13 @@ impl Plan {
         Self::draw_focused(seed, flaw, size, cuts, None)
     }
 
+    /// Draws a cluster for corruption on several replicas. No other fault damages a disk, so every intact copy survives.
+    pub(crate) fn draw_for_repairs(seed: u64, flaw: Option<Flaw>, cuts: &Cuts) -> Self {
+        let mut plan = Self::draw_focused(seed, flaw, Size::Many, cuts, Some(&focus::REPAIRS));
+        plan.faults.retain(|(index, _)| !matches!(TABLE[*index].letter, 'D' | 'W'));
+        plan
+    }
+
     /// The same with this focus, or with the one that the seed draws.
     fn draw_focused(
         seed: u64,

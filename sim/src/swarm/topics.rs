@@ -115,6 +115,16 @@ pub(super) fn allow_unclean(topic: &mut TopicPlan) {
     topic.set("unclean.leader.election.enable", "true".to_owned());
 }
 
+/// Two or three replicas that sync their records, and no unclean elections.
+pub(super) fn replicate_safely(random: &mut Stream, topic: &mut TopicPlan) {
+    topic.new.replication_factor = if random.chance(500_000) { 2 } else { 3 };
+    topic.min_isr = if random.chance(500_000) { 1 } else { 2 };
+    (topic.policy, topic.wants_unclean) = (FlushPolicy::Synced, false);
+    topic.set("min.insync.replicas", topic.min_isr.to_string());
+    topic.set("klamm.flush.policy", "synced".to_owned());
+    topic.set("unclean.leader.election.enable", "false".to_owned());
+}
+
 /// By `chance`, a topic is compacted. One whose records expire may lose whole segments as before.
 pub(super) fn draw_compaction(random: &mut Stream, topic: &mut TopicPlan, chance: u32) {
     topic.is_compacted = random.chance(chance);

@@ -140,6 +140,8 @@ pub struct World {
     pub(crate) start_up: Option<(Time, u64)>,
     /// Whether the final audit cuts the power of all machines and reads everything again.
     pub(crate) has_audit_power_loss: bool,
+    /// Injected into every node.
+    pub(crate) repair_bug: Option<klamm_core::node::RepairBug>,
     /// Broken promises are noted, and end nothing.
     pub(crate) goes_on: bool,
     /// Somebody scripts this world, and hears what happens.
@@ -184,6 +186,7 @@ impl World {
             near: None,
             start_up: None,
             has_audit_power_loss: true,
+            repair_bug: None,
             goes_on: false,
             scripted: None,
             held_by_hand: Vec::new(),

@@ -41,7 +41,7 @@ impl World {
         machine.busy_until = now;
         machine.clock.restart(now, &mut machine.random);
         let (config, seed) = (machine.config.clone(), machine.random.bits());
-        machine.process = Some(Process::new(Node::new(config, seed)));
+        machine.process = Some(Process::new(Node::new(config, seed).with_repair_bug(self.repair_bug)));
         if machine.config.log_dirs > 1 {
             self.ledger.coverage.hit(Point::SeveralDirectories);
         }

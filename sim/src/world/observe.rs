@@ -9,7 +9,7 @@ use klamm_wire::Uuid;
 use klamm_wire::messages::{ProduceResponse, Request};
 
 use super::World;
-use crate::checkers::{Check, Violation, cleaning, scrubs};
+use crate::checkers::{Check, Violation, cleaning, repairs, scrubs};
 use crate::coverage::Point;
 use crate::describe;
 use crate::film::Life;
@@ -122,6 +122,7 @@ impl World {
                 let segments = self.machines[node].disk.segments(dir, &name);
                 self.replicas.on_loaded(node, partition, bounds, segments);
                 self.note_log_start(partition, *log_start_offset);
+                repairs::check_copies(self, node, partition);
                 self.check_cleaning(node, partition, |truth| cleaning::cut_below_compaction(truth, node));
             }
             Observation::LogTruncated { partition, to, .. } => {
