@@ -33,7 +33,7 @@ impl Controller {
     pub(super) fn change<'a>(&'a self, topic: &Topic, index: i32, rules: Rules) -> PartitionChange<'a> {
         let at = topic.partition(index);
         let state = self.image.partition(at).expect("it was just looked at");
-        PartitionChange::new(&self.image, at, state, rules)
+        PartitionChange::new(&self.image, at, state, rules).knowing(&self.departures)
     }
 
     /// Decides a change; `None` if there is none. An unclean election is told.

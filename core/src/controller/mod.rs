@@ -11,6 +11,7 @@ mod alter_partition;
 mod brokers;
 mod configs;
 mod controllers;
+mod departures;
 mod directories;
 mod elect_leaders;
 mod election;
@@ -74,10 +75,11 @@ pub(crate) const PRODUCER_ID_BLOCK: i32 = 1000;
 /// The most partitions one request may create: what fits a batch of metadata records.
 const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 
-/// State of the controller: the metadata and nothing else.
+/// State of the controller: the metadata, and what it has seen of its history.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Controller {
     image: MetadataImage,
+    departures: departures::Departures,
 }
 
 /// What is asked of the controller.
@@ -185,7 +187,7 @@ type Outcome = (Vec<MetadataRecord>, ControllerAnswer);
 impl Controller {
     /// A controller that knows what `image` knows.
     pub(crate) fn new(image: MetadataImage) -> Self {
-        Self { image }
+        Self { image, departures: departures::Departures::default() }
     }
 
     fn outcome(&self, soft: &mut Soft, cx: &mut Cx<'_>, command: Command) -> Result<Outcome, Refusal> {
@@ -291,6 +293,7 @@ impl ReplicatedState for Controller {
     }
 
     fn apply(&mut self, offset: Offset, record: &MetadataRecord) {
+        self.departures.observe(&self.image, offset, record);
         self.image.apply(offset, record);
         self.check_changed(record);
     }

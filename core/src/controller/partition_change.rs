@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use klamm_wire::Uuid;
 use klamm_wire::metadata_records::PartitionChangeRecord;
 
+use super::departures::Departures;
 use crate::flaw::{self, Flaw};
 use crate::image::{LeaderRecovery, MetadataImage, NO_LEADER, PartitionState, UNASSIGNED_DIRECTORY};
 use crate::types::{BrokerId, TopicIdPartition};
@@ -51,7 +52,7 @@ impl Rules {
 /// | ISR | As proposed. Without ELR it never becomes empty: its last members stay in it, and nobody leads. |
 /// | ELR | Empty while the ISR has `min.insync.replicas` members (as many as there are replicas, if these are fewer): only then is anything committed. Below that, everybody who was in sync or eligible, is a replica and has lost nothing. |
 /// | candidates | The ISR; if it is empty, the ELR. Of these the fit: active brokers whose log directory is online. |
-/// | leader | `Preferred`: the first replica, if it is a candidate. Then the present leader, if it is one; then the first candidate in the order of the replicas; then, where nobody is in sync or eligible, the last known leader, if it is fit; then, `Unclean` only, the first fit replica; then nobody. |
+/// | leader | `Preferred`: the first replica, if it is a candidate. Then the present leader, if it is one; then the first candidate in the order of the replicas; then, where nobody is in sync or eligible, the last known leader, if it is fit; then, `Unclean` only, the first fit replica, or where the topic allows such elections the one that [left the ISR last](super::departures); then nobody. |
 /// | from the ELR | An eligible leader is the whole ISR. The others stay eligible as long as the rule of the ELR says. |
 /// | unclean | A leader that was neither in sync nor eligible is the whole ISR, nobody is eligible, and it is to recover. |
 /// | last known leader | Kept with ELR only: who led when the ISR became empty; if that one is no replica any more, the last who was eligible. Forgotten when somebody leads, or when its directory is gone and it begins anew. |
@@ -77,6 +78,7 @@ pub(super) struct PartitionChange<'a> {
     emptied: Option<BrokerId>,
     /// As good as active.
     joining: Option<BrokerId>,
+    departures: Option<&'a Departures>,
     next: PartitionState,
     /// The leader was neither in sync nor eligible.
     unclean: Option<Unclean>,
@@ -121,9 +123,16 @@ impl<'a> PartitionChange<'a> {
             lost: None,
             emptied: None,
             joining: None,
+            departures: None,
             next,
             unclean: None,
         }
+    }
+
+    /// Lets an automatic unclean election prefer the replica that was in sync last.
+    pub(super) fn knowing(mut self, departures: &'a Departures) -> Self {
+        self.departures = Some(departures);
+        self
     }
 
     /// Elects in another way than by itself.
@@ -338,7 +347,13 @@ impl<'a> PartitionChange<'a> {
         };
         let last_known = last_known.filter(|id| next.replicas.contains(id) && self.is_fit(*id));
         last_known.map(|leader| (leader, Unclean::LastKnown)).or_else(|| {
-            let anybody = next.replicas.iter().copied().find(|id| self.is_fit(*id));
+            // An operator who asks for the election has compared the logs, and counts on the order of the replicas.
+            let departures = self.departures.filter(|_| self.rules.unclean);
+            let rank = |id: &BrokerId| {
+                departures
+                    .map(|it| (it.standing(self.at, next, *id), self.before.last_known_elr.contains(id)))
+            };
+            let anybody = next.replicas.iter().copied().filter(|id| self.is_fit(*id)).rev().max_by_key(rank);
             anybody.filter(|_| self.election == Election::Unclean).map(|leader| (leader, Unclean::Anybody))
         })
     }

@@ -131,3 +131,15 @@ fn unclean_elections_happen_only_where_they_are_wanted() {
         assert_eq!(told, expected.is_some());
     }
 }
+
+#[test]
+fn an_automatic_unclean_election_takes_the_replica_that_was_in_sync_last() {
+    for last in [2, 3] {
+        let mut world = World::with_topic(&[1, 2, 3]);
+        world.alter(TOPIC_RESOURCE, "t", &[("unclean.leader.election.enable", SET, Some("true"))], false);
+        world.propose(1, world.proposal(&[1, last]));
+        world.propose(1, world.proposal(&[1]));
+        world.beat(1, |request| request.want_fence = true);
+        assert_eq!(world.leads("t"), Some(last));
+    }
+}
