@@ -34,6 +34,8 @@ impl JournalConfig {
     pub const DEFAULT_BYTES: u64 = 256 << 20;
     /// The least size that enables the journal, in blocks.
     const BLOCKS_MIN: u64 = 16;
+    /// The files never shrink while the broker runs. This keeps them below the 5 % that file systems reserve for themselves.
+    const VOLUME_SHARE: u64 = 32;
     /// Above it, syncing a segment costs less than writing its new bytes twice.
     const COPY_BYTES_MAX: u64 = 256 << 10;
 
@@ -53,6 +55,13 @@ impl JournalConfig {
         let blocks = (bytes.min(u64::from(u32::MAX)) / block_bytes).max(Self::BLOCKS_MIN);
         let file_bytes = if bytes == 0 { 0 } else { blocks / 2 * block_bytes };
         Self { file_bytes, block_bytes, bug: None }
+    }
+
+    /// The same, but no larger than a thirty-second of a volume of this size. The default is reached at 8 GiB.
+    #[must_use]
+    pub fn within_volume(self, volume_bytes: u64) -> Self {
+        let blocks = (volume_bytes / Self::VOLUME_SHARE / self.block_bytes).max(Self::BLOCKS_MIN);
+        Self { file_bytes: self.file_bytes.min(blocks / 2 * self.block_bytes), ..self }
     }
 
     /// The same with an injected bug.
@@ -94,5 +103,20 @@ impl JournalConfig {
 impl Default for JournalConfig {
     fn default() -> Self {
         Self::new(Self::DEFAULT_BYTES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_journal_is_bounded_by_its_volume() {
+        let bytes = |configured, volume| JournalConfig::new(configured).within_volume(volume).bytes();
+        assert_eq!(bytes(JournalConfig::DEFAULT_BYTES, 30 << 20), 960 << 10);
+        assert_eq!(bytes(JournalConfig::DEFAULT_BYTES, 1 << 30), 32 << 20);
+        assert_eq!(bytes(JournalConfig::DEFAULT_BYTES, 1 << 40), JournalConfig::DEFAULT_BYTES);
+        assert_eq!(bytes(JournalConfig::DEFAULT_BYTES, 0), 64 << 10, "it keeps its least size");
+        assert_eq!(bytes(0, 1 << 30), 0, "it stays disabled");
     }
 }

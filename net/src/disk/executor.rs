@@ -52,6 +52,12 @@ impl<P: Platform> Executor<P> {
         &self.directories
     }
 
+    /// The size in bytes of the smallest volume that holds a log directory, if any size is known.
+    pub(super) fn smallest_volume(&self) -> Option<u64> {
+        let sizes = self.directories.iter().filter_map(|dir| u64::try_from(self.files.space(dir).0).ok());
+        sizes.filter(|bytes| *bytes > 0).min()
+    }
+
     /// Executes the steps in order until one fails.
     pub(super) fn perform(&self, op: &DiskOp) -> Result<DiskDone, DiskError> {
         in_order(op, |_, step| match (&op.owner, step) {

@@ -28,7 +28,9 @@ impl<P: Platform> Storage<P> {
 
     /// Puts a journal in front of the disk. To be called before the first operation.
     pub(crate) fn open_journal(&mut self, config: JournalConfig, seed: u64) {
-        let directories = self.disk.shared.executor.directories().len();
+        let executor = &self.disk.shared.executor;
+        let config = executor.smallest_volume().map_or(config, |bytes| config.within_volume(bytes));
+        let directories = executor.directories().len();
         let directories = u16::try_from(directories).expect("the configuration bounds log.dirs");
         self.journal = Some(Journal::open(config, directories, seed, &mut self.actions));
     }
