@@ -109,7 +109,9 @@ pub(crate) use produce::{
 pub(crate) use sasl::{DelayedToken, negotiated, on_refused as login_refused, token_checked, token_salted};
 pub use served::{ServedApi, served};
 pub(crate) use share_acknowledge::answer as share_acknowledged;
-pub(crate) use share_fetch::{answer as share_fetched, refused as share_fetch_refused};
+pub(crate) use share_fetch::{
+    answer as share_fetched, check_access as check_share_access, refused as share_fetch_refused,
+};
 pub(crate) use txn_offset_commit::{on_verified as offsets_verified, renew as renew_offsets};
 pub(crate) use write_txn_markers::on_timeout as markers_timed_out;
 

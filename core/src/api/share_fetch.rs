@@ -16,6 +16,7 @@ use crate::edge::Effects;
 use crate::image::SHARE_VERSION;
 use crate::node::Node;
 use crate::node::shares::serve::{self, DelayedShare, Got, ShareFetching};
+use crate::security::acl::{Operation, ResourceType};
 use crate::share::session::{BEGINS, ENDS};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
@@ -121,6 +122,7 @@ fn begin(
     let wants_records = !ends && !request.is_renew_ack && request.max_records > 0 && request.max_bytes > 0;
     let bytes_max = request.max_bytes.min(node.env.config.fetch_max_bytes);
     let fetch = wants_records.then(|| ShareFetching {
+        call: node.has_access_control(call).then(|| call.clone()),
         partitions,
         bytes_min: u64::try_from(request.min_bytes).unwrap_or(0),
         bytes_max: usize::try_from(bytes_max).unwrap_or(0),
@@ -133,6 +135,17 @@ fn begin(
     let (refusal, is_fetch) = (None, true);
     let decided = decided.into_iter().map(|(id, error)| (id, Some(error))).collect();
     Ok((DelayedShare { member, decisions: decided, fetch, ends, is_fetch, refusal }, decisions))
+}
+
+/// Refuses the partitions that a member may no longer read, before any record is acquired for it.
+pub(crate) fn check_access(node: &mut Node, fx: &mut Effects, group: &str, fetch: &mut ShareFetching) {
+    let Some(call) = &fetch.call else { return };
+    let forbidden = if node.may(fx, call, Operation::Read, ResourceType::Group, group) {
+        access::take_forbidden(node, fx, call, &mut fetch.partitions.clone(), |id| *id)
+    } else {
+        fetch.partitions.iter().map(|id| (*id, ErrorCode::GROUP_AUTHORIZATION_FAILED)).collect()
+    };
+    fetch.got.extend(forbidden.into_iter().map(|(id, error)| (id, error.into())));
 }
 
 /// The response to a request that is done.

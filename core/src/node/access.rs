@@ -13,11 +13,12 @@ use crate::edge::{ConnId, Effect, Effects};
 use crate::event::Event;
 use crate::flaw::Flaw;
 use crate::image::MetadataImage;
-use crate::node::Node;
+use crate::node::{Delayed, Node};
 use crate::security::Principal;
 use crate::security::acl::{Asker, Host, Operation, ResourceType};
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
+use crate::timer::Timer;
 
 /// Names remembered for each connection.
 const REMEMBERED_MAX: usize = 1000;
@@ -271,6 +272,12 @@ impl Node {
         );
         if changes && self.env.config.authorizer.is_some() {
             self.access.forget_decisions(&self.env.config);
+            // A share fetch that has lost its permission ends now, and not when its time is over.
+            for (ticket, delayed) in self.delayed.iter_mut() {
+                if matches!(delayed, Delayed::Share(share) if share.fetch.is_some()) {
+                    self.env.timers.arm(Timer::Request(*ticket), self.last);
+                }
+            }
             // What a regular expression stands for depends on who may see what.
             self.groups.on_topics_changed();
             let count = self.env.image.acls().len();

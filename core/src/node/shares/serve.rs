@@ -8,7 +8,7 @@ use klamm_wire::messages::share_fetch_response::AcquiredRecords;
 use klamm_wire::{ErrorCode, Records, Str};
 
 use crate::api;
-use crate::connection::Ticket;
+use crate::connection::{Call, Ticket};
 use crate::edge::Effects;
 use crate::log::{Marker, Read};
 use crate::node::{Delayed, Node};
@@ -41,6 +41,8 @@ pub(crate) struct DelayedShare {
 /// What a member wants, and what it has got.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ShareFetching {
+    /// Who asks, if the broker has ACLs. They may change while the request waits.
+    pub(crate) call: Option<Call>,
     /// In the order in which they are looked at.
     pub(crate) partitions: Vec<TopicIdPartition>,
     /// How much there should be, or it waits.
@@ -164,6 +166,7 @@ fn advance(
     }
     let mut changed = SortedSet::new();
     if let Some(mut fetch) = delayed.fetch.take() {
+        api::check_share_access(node, fx, &delayed.member.0, &mut fetch);
         let waits = delayed.decisions.is_empty()
             && now.monotonic < fetch.deadline
             && !has_enough(node, now, ticket, &delayed.member.0, &fetch);
