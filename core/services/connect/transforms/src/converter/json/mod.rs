@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use klamm_connect_api::{ConfigDef, ConfigKey, ConfigType, Data, Error, Schema, Settings, Validator};
-use serde_json::value::RawValue;
+use klamm_schema::json::Raw;
 
 use crate::cache::{self, SchemaCache};
 use crate::plugin::Invalid;
@@ -150,10 +150,8 @@ impl Json {
     }
 
     fn decode_envelope(&mut self, text: &str) -> Result<Data, Error> {
-        let fields: BTreeMap<Cow<'_, str>, &RawValue> = match serde_json::from_str(text) {
-            Err(error) if !error.is_data() => return Err(reader::failure(&error)),
-            fields => fields.unwrap_or_default(),
-        };
+        let members = Raw::parse(text).map_err(|error| reader::not_json(&error))?.members();
+        let fields: BTreeMap<Cow<'_, str>, Raw<'_>> = members.into_iter().flatten().collect();
         let (Some(schema_text), Some(payload), 2) =
             (fields.get("schema"), fields.get("payload"), fields.len())
         else {
@@ -162,12 +160,12 @@ impl Json {
                  For plain JSON, set schemas.enable=false in the converter's configuration",
             ));
         };
-        let schema = self.schema(schema_text.get())?;
-        let start = |raw: &RawValue| raw.get().as_ptr().addr() - text.as_ptr().addr();
+        let schema = self.schema(schema_text.text())?;
+        let start = |raw: &Raw<'_>| raw.text().as_ptr().addr() - text.as_ptr().addr();
         if start(schema_text) < start(payload) {
             self.latest = Some((text[..start(payload)].into(), schema.clone()));
         }
-        Ok(Data { value: self.reader.read(schema.as_ref(), payload.get())?, schema })
+        Ok(Data { value: self.reader.read(schema.as_ref(), payload.text())?, schema })
     }
 
     fn schema(&mut self, text: &str) -> Result<Option<Schema>, Error> {

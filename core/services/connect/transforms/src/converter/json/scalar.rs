@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use bigdecimal::num_bigint::BigInt;
 use klamm_connect_api::{Kind, Schema, Value};
 use klamm_schema::BigDecimal;
+use klamm_schema::json::Scanner;
 
 use crate::java::{DAY_MS, number};
 
@@ -62,11 +63,7 @@ fn float<T: FromStr + Default>(text: &str) -> T {
 }
 
 fn string(text: &str) -> Result<Cow<'_, str>, Reason> {
-    if text.contains('\\') {
-        serde_json::from_str(text).map(Cow::Owned).map_err(|_| "a string has an unpaired surrogate")
-    } else {
-        Ok(Cow::Borrowed(&text[1..text.len() - 1]))
-    }
+    Scanner::new(text).string().map_err(|_| "a string has an unpaired surrogate")
 }
 
 fn bytes(text: &str) -> Result<Vec<u8>, Reason> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use klamm_connect_api::{Error, Field, Kind, Schema};
+use klamm_schema::json::write_list;
 use klamm_schema::{DataError, limits};
 use klamm_wire::Str;
 use serde::Deserialize;
@@ -185,7 +186,7 @@ fn write_type(out: &mut Vec<u8>, values: Writer, kind: &Kind) -> Result<(), Data
             write(attribute(out, "values"), values, value, None)
         }
         Kind::Struct(fields) => {
-            writer::list(attribute(out, "fields"), *b"[]", fields.iter(), |out, field| {
+            write_list(attribute(out, "fields"), *b"[]", fields.iter(), |out, field| {
                 write(out, values, &field.schema, Some(&field.name))
             })
         }
@@ -203,7 +204,7 @@ fn write_parameters(out: &mut Vec<u8>, schema: &Schema) -> Result<(), DataError>
     if parameters.is_empty() {
         return Ok(());
     }
-    writer::list(attribute(out, "parameters"), *b"{}", parameters.iter(), |out, (name, value)| {
+    write_list(attribute(out, "parameters"), *b"{}", parameters.iter(), |out, (name, value)| {
         writer::string(out, name);
         out.push(b':');
         writer::string(out, value);

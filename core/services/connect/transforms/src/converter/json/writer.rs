@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use klamm_connect_api::{Kind, Schema, Value};
+use klamm_schema::json::{Escapes, write_list, write_string};
 use klamm_schema::{BigDecimal, DataError};
 
 use crate::java::{DAY_MS, number};
@@ -59,7 +60,7 @@ impl Writer {
                 self.map(out, Some((keys, values)), entries)?
             }
             (Some(Kind::Struct(fields)), Value::Struct(values)) if fields.len() == values.len() => {
-                list(out, *b"{}", fields.iter().zip(values), |out, (field, value)| {
+                write_list(out, *b"{}", fields.iter().zip(values), |out, (field, value)| {
                     string(out, &field.name);
                     out.push(b':');
                     self.value(out, Some(&field.schema), value).map_err(|error| error.within(&field.name))
@@ -104,7 +105,7 @@ impl Writer {
     }
 
     fn array(self, out: &mut Vec<u8>, schema: Option<&Schema>, elements: &[Value]) -> Result<(), DataError> {
-        list(out, *b"[]", elements.iter().enumerate(), |out, (at, element)| {
+        write_list(out, *b"[]", elements.iter().enumerate(), |out, (at, element)| {
             self.value(out, schema, element).map_err(|error| error.within(at))
         })
     }
@@ -122,13 +123,13 @@ impl Writer {
             None => entries.iter().all(|(key, _)| matches!(key, Value::String(_))),
         };
         if !is_object {
-            return list(out, *b"[]", entries.iter(), |out, (key, value)| {
-                list(out, *b"[]", [(keys, key), (values, value)].into_iter(), |out, (schema, it)| {
+            return write_list(out, *b"[]", entries.iter(), |out, (key, value)| {
+                write_list(out, *b"[]", [(keys, key), (values, value)], |out, (schema, it)| {
                     self.value(out, schema, it)
                 })
             });
         }
-        list(out, *b"{}", entries.iter(), |out, (key, value)| {
+        write_list(out, *b"{}", entries.iter(), |out, (key, value)| {
             let start = out.len();
             self.value(out, keys, key)?;
             if out[start] != b'"' {
@@ -141,65 +142,8 @@ impl Writer {
     }
 }
 
-/// Items between brackets, separated by commas.
-pub(super) fn list<T>(
-    out: &mut Vec<u8>,
-    [open, close]: [u8; 2],
-    items: impl Iterator<Item = T>,
-    mut write: impl FnMut(&mut Vec<u8>, T) -> Result<(), DataError>,
-) -> Result<(), DataError> {
-    out.push(open);
-    for (at, item) in items.enumerate() {
-        if at > 0 {
-            out.push(b',');
-        }
-        write(out, item)?;
-    }
-    out.push(close);
-    Ok(())
-}
-
 pub(super) fn string(out: &mut Vec<u8>, text: &str) {
-    out.reserve(text.len() + 2);
-    out.push(b'"');
-    // Without an early exit, the compiler checks many bytes at once.
-    if text.bytes().fold(false, |any, byte| any | needs_escape(byte)) {
-        escaped(out, text);
-    } else {
-        out.extend_from_slice(text.as_bytes());
-    }
-    out.push(b'"');
-}
-
-/// Jackson also escapes the characters that need two UTF-16 units, which are those with four bytes.
-fn needs_escape(byte: u8) -> bool {
-    !(0x20..0xf0).contains(&byte) | (byte == b'"') | (byte == b'\\')
-}
-
-fn escaped(out: &mut Vec<u8>, mut text: &str) {
-    while let Some(at) = text.bytes().position(needs_escape) {
-        out.extend_from_slice(&text.as_bytes()[..at]);
-        let mut rest = text[at..].chars();
-        match rest.next().unwrap_or_default() {
-            '"' => out.extend_from_slice(br#"\""#),
-            '\\' => out.extend_from_slice(br"\\"),
-            '\u{8}' => out.extend_from_slice(br"\b"),
-            '\u{c}' => out.extend_from_slice(br"\f"),
-            '\t' => out.extend_from_slice(br"\t"),
-            '\n' => out.extend_from_slice(br"\n"),
-            '\r' => out.extend_from_slice(br"\r"),
-            other => {
-                for unit in other.encode_utf16(&mut [0; 2]) {
-                    out.extend_from_slice(br"\u");
-                    out.extend(
-                        [12, 8, 4, 0].map(|shift| b"0123456789ABCDEF"[usize::from((*unit >> shift) & 15)]),
-                    );
-                }
-            }
-        }
-        text = rest.as_str();
-    }
-    out.extend_from_slice(text.as_bytes());
+    write_string(out, text, Escapes::JacksonBytes);
 }
 
 fn base64(out: &mut Vec<u8>, bytes: &[u8]) {
