@@ -13,6 +13,7 @@ mod hostile;
 mod jepsen;
 mod kafka_flags;
 mod lab;
+mod least_loss;
 mod limits;
 mod logs;
 mod nodes;

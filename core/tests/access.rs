@@ -291,3 +291,50 @@ fn what_is_allowed_is_done_beside_what_is_refused() {
     assert_eq!(created.topics[0].topic_config_error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     assert!(broker.node.image().topic("yours").is_none());
 }
+
+/// Goal: a share fetch that waits for records ends when its member loses `Read` on the topic or on the group.
+#[test]
+fn a_waiting_share_fetch_ends_with_its_permission() {
+    let denials = [
+        (ResourceType::Topic, SECRET, "TOPIC_AUTHORIZATION_FAILED"),
+        (ResourceType::Group, "g", "GROUP_AUTHORIZATION_FAILED"),
+    ];
+    for (resource_type, name, error) in denials {
+        let (mut broker, administrator, member) = secured();
+        let reads = denials.map(|(kind, name, _)| rule(STRANGER, kind, name, Operation::Read));
+        told(&mut broker, administrator, 3, create_acls(&reads));
+        let (group_id, member_id) = (Str::from("g"), Str::from("AAAAAAAAAAAAAAAAAAAAAg"));
+        let join = ShareGroupHeartbeatRequest {
+            group_id: group_id.clone(),
+            member_id: member_id.clone(),
+            subscribed_topic_names: Some(names(SECRET)),
+            ..Default::default()
+        };
+        for _ in 0..3 {
+            told(&mut broker, member, 1, join.clone());
+            broker.pass(1000);
+        }
+
+        let topic_id = broker.node.image().topic(SECRET).expect("it exists").id;
+        let request = ShareFetchRequest {
+            group_id: Some(group_id),
+            member_id: Some(member_id),
+            max_wait_ms: 20_000,
+            min_bytes: 1,
+            max_records: 10,
+            topics: vec![share_fetch_request::FetchTopic { topic_id, partitions: vec![Default::default()] }],
+            ..Default::default()
+        };
+        broker.send(member, 1, request);
+        broker.pass(1000);
+        let early = broker.reply(member);
+        assert!(early.is_none(), "{early:?}");
+
+        let deny =
+            Acl { permission: Permission::Deny, ..rule(STRANGER, resource_type, name, Operation::Read) };
+        told(&mut broker, administrator, 3, create_acls(&[deny]));
+        broker.pass(10);
+        let reply = format!("{:?}", broker.reply(member).expect("the fetch has ended").body);
+        assert!(reply.contains(error), "{reply}");
+    }
+}

@@ -2,6 +2,7 @@
 
 mod access;
 mod broker;
+mod client_limits;
 mod clients;
 mod directories;
 mod group_clients;

@@ -2,5 +2,6 @@
 
 mod determinism;
 mod documents;
+mod repairs;
 mod scenarios;
 mod seeds;

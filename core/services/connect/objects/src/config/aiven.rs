@@ -3,8 +3,8 @@
 use jiff::tz::TimeZone;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Importance, Settings};
 use klamm_connect_transforms::PlainJson;
-use klamm_service::config::keys::{bounded, choice, flag, text};
 use klamm_service::Backoff;
+use klamm_service::config::keys::{bounded, choice, flag, text};
 
 use super::store::{self, ACCESS_KEY, S3Extras, SECRET_KEY, StoreKeys};
 use super::{

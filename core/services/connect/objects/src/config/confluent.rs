@@ -5,8 +5,8 @@ use base64::engine::general_purpose::STANDARD;
 use klamm_common::config::SecretText;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Settings, Validator};
 use klamm_connect_transforms::PlainJson;
-use klamm_service::config::keys::{bounded, choice, flag, password, text};
 use klamm_service::Backoff;
+use klamm_service::config::keys::{bounded, choice, flag, password, text};
 use klamm_wire::compression::Codec;
 
 use super::store::{self, S3Extras, StoreKeys};

@@ -13,8 +13,8 @@ use klamm_connect_api::{
     Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Settings, Validator,
 };
 use klamm_schema::ModelOptions;
-use klamm_service::config::keys::{bounded, choice, flag, text};
 use klamm_service::Backoff;
+use klamm_service::config::keys::{bounded, choice, flag, text};
 use klamm_wire::compression::Codec;
 
 use crate::format::{Output, avro};

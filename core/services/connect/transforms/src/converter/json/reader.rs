@@ -31,7 +31,8 @@ impl Reader {
     pub(super) fn read(&mut self, schema: Option<&Schema>, text: &str) -> Result<Value, Error> {
         let mut scanner = Scanner::new(text);
         let value = self.value(&mut scanner, schema, 0).and_then(|value| scanner.end().map(|()| value));
-        value.map_err(|error| Raw::parse(text).map_or_else(|syntax| not_json(&syntax), |_| Error::data(error)))
+        value
+            .map_err(|error| Raw::parse(text).map_or_else(|syntax| not_json(&syntax), |_| Error::data(error)))
     }
 
     fn value(&mut self, scanner: &mut Scanner<'_>, schema: Option<&Schema>, depth: usize) -> Read {
@@ -46,8 +47,12 @@ impl Reader {
 
         match (schema.kind(), first) {
             (Kind::Array(element), b'[') => self.array(scanner, Some(element), depth),
-            (Kind::Map(keys, values), b'[') if *keys.kind() != Kind::String => self.pairs(scanner, keys, values, depth),
-            (Kind::Map(keys, values), b'{') if *keys.kind() == Kind::String => self.object(scanner, Some(values), depth),
+            (Kind::Map(keys, values), b'[') if *keys.kind() != Kind::String => {
+                self.pairs(scanner, keys, values, depth)
+            }
+            (Kind::Map(keys, values), b'{') if *keys.kind() == Kind::String => {
+                self.object(scanner, Some(values), depth)
+            }
             (Kind::Struct(_), b'{') => self.fields(scanner, schema, depth),
             (Kind::Array(_) | Kind::Map(..) | Kind::Struct(_), _) => Err(mismatch(first)),
             // The text keeps all digits of a number.
@@ -68,7 +73,9 @@ impl Reader {
 
     fn array(&mut self, scanner: &mut Scanner<'_>, schema: Option<&Schema>, depth: usize) -> Read {
         let mut elements = Vec::new();
-        scanner.elements(|scanner| self.value(scanner, schema, depth + 1).map(|element| elements.push(element)))?;
+        scanner.elements(|scanner| {
+            self.value(scanner, schema, depth + 1).map(|element| elements.push(element))
+        })?;
         Ok(Value::Array(elements))
     }
 
@@ -91,7 +98,8 @@ impl Reader {
 
     fn fields(&mut self, scanner: &mut Scanner<'_>, schema: &Schema, depth: usize) -> Read {
         let fields = schema.fields();
-        let within = |at: usize, error: DataError| DataError::new(format!("field {}: {error}", fields[at].name));
+        let within =
+            |at: usize, error: DataError| DataError::new(format!("field {}: {error}", fields[at].name));
         let mut values: Vec<Option<Value>> = fields.iter().map(|_| None).collect();
         let mut next = 0;
         scanner.members(|scanner, name| {
@@ -119,7 +127,8 @@ impl Reader {
             let (Some(key), Some(value), None) = (parts.next(), parts.next(), parts.next()) else {
                 return Err(DataError::new("each entry of a map must be an array of a key and a value"));
             };
-            let mut read = |schema, raw: Raw<'_>| self.value(&mut Scanner::new(raw.text()), Some(schema), depth + 1);
+            let mut read =
+                |schema, raw: Raw<'_>| self.value(&mut Scanner::new(raw.text()), Some(schema), depth + 1);
             entries.push((read(keys, key)?, read(values, value)?));
             Ok(())
         })?;

@@ -185,11 +185,9 @@ fn write_type(out: &mut Vec<u8>, values: Writer, kind: &Kind) -> Result<(), Data
             write(attribute(out, "keys"), values, key, None)?;
             write(attribute(out, "values"), values, value, None)
         }
-        Kind::Struct(fields) => {
-            write_list(attribute(out, "fields"), *b"[]", fields.iter(), |out, field| {
-                write(out, values, &field.schema, Some(&field.name))
-            })
-        }
+        Kind::Struct(fields) => write_list(attribute(out, "fields"), *b"[]", fields.iter(), |out, field| {
+            write(out, values, &field.schema, Some(&field.name))
+        }),
         _ => Ok(()),
     }
 }
