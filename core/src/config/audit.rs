@@ -22,6 +22,7 @@ const JAAS: &str = "sasl.jaas.config";
 const ENABLED: &str = "sasl.enabled.mechanisms";
 const HANDLER: &str = "sasl.server.callback.handler.class";
 const REAUTH: &str = "connections.max.reauth.ms";
+const CLIENT_AUTH: &str = "ssl.client.auth";
 const LISTENER: &str = "listener.name.";
 
 /// Whether a key is one of the security settings of Kafka's brokers, or another one that has no field in [`Config`].

@@ -109,7 +109,7 @@ impl Node {
             if self.env.config.roles.controller {
                 let reason = "the metadata log is corrupt, and this node must not vote with it; start the node \
                               again, and it copies the lost records from the quorum";
-                return self.halt(fx, crate::event::Reason::Refused(reason.into()));
+                return self.halt(fx, Reason::Refused(reason.into()));
             }
         }
         if let Some(provisional) = &mut self.metadata.provisional {

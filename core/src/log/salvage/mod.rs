@@ -209,7 +209,7 @@ impl Log {
     }
 
     /// A search has ended. The next one continues where it was.
-    pub(crate) fn end_search(&mut self, search: Search) {
+    pub(crate) fn end_salvage_search(&mut self, search: Search) {
         // A stuck repair returns to the same few files. More bookmarks than this belong to files that are done.
         const BOOKMARKS_MAX: usize = 64;
         self.bookmarks = Some(search.bookmarks).filter(|all| all.len() <= BOOKMARKS_MAX).unwrap_or_default();

@@ -60,7 +60,7 @@ impl Replica {
             match search.advance(self.perform(step)) {
                 SearchStep::Disk(next) => step = next,
                 SearchStep::Done(found) => {
-                    self.log.end_search(search);
+                    self.log.end_salvage_search(search);
                     return found;
                 }
             }

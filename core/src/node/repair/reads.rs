@@ -64,7 +64,7 @@ impl Node {
                     self.read_uncached(now, fx, id, step, Reader::Search(search, searcher));
                 }
                 SearchStep::Done(found) if self.is_searchable(id) => {
-                    self.partitions.get_mut(&id).expect("it is open").log.end_search(*search);
+                    self.partitions.get_mut(&id).expect("it is open").log.end_salvage_search(*search);
                     self.on_searched(now, fx, id, searcher, found);
                 }
                 // The directory may belong to another topic by now.

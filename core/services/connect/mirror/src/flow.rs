@@ -254,7 +254,9 @@ pub(crate) mod tests {
             flow(&[("replication.policy.class", IDENTITY_POLICY), ("replication.policy.separator", "_")]);
         let names = ["orders", "heartbeats"].map(|topic| flow.policy.remote(topic));
         assert_eq!(names, ["orders".into(), "A_heartbeats".into()]);
-        assert!(flow.topics().contains("B_orders") && !flow.topics().contains("B_heartbeats"));
+        assert!(
+            flow.topics().contains("B_orders").unwrap() && !flow.topics().contains("B_heartbeats").unwrap()
+        );
         assert_eq!(&*flow.policy.checkpoints_topic(), "A_checkpoints_internal");
         assert_eq!(flow.offset_syncs_topic(), (Side::Source, "mm2-offset-syncs_B_internal".into()));
     }

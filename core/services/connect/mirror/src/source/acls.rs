@@ -8,6 +8,7 @@ use klamm_wire::ErrorCode;
 
 use crate::admin::{Admins, Reply, reason, warn};
 use crate::flow::{Flow, Side, TopicFilter};
+use crate::patterns::is_selected;
 use crate::policy::Policy;
 use crate::schedule::Schedule;
 
@@ -60,8 +61,13 @@ impl AclSync {
     fn on_reply(&mut self, cx: &mut Cx<'_>, side: Side, reply: Reply) {
         match reply {
             Ok(AdminReply::Acls(Ok(acls))) => {
-                let acls: Vec<Acl> =
-                    acls.into_iter().filter_map(|acl| mirrored(acl, &self.filter, &self.policy)).collect();
+                let acls: Vec<Acl> = acls
+                    .into_iter()
+                    .filter_map(|acl| {
+                        let is_mirrored = is_selected(cx, &acl.name, self.filter.contains(&acl.name));
+                        mirrored(acl, is_mirrored, &self.policy)
+                    })
+                    .collect();
                 for chunk in acls.chunks(ACLS_PER_REQUEST) {
                     self.admins.call(cx, Side::Target, Side::Target, AdminCall::CreateAcls(chunk.to_vec()));
                 }
@@ -76,18 +82,14 @@ impl AclSync {
 }
 
 /// The ACL of the mirror, if it gets one.
-fn mirrored(acl: Acl, filter: &TopicFilter, policy: &Policy) -> Option<Acl> {
+fn mirrored(acl: Acl, is_mirrored: bool, policy: &Policy) -> Option<Acl> {
     let operation = match (acl.permission, acl.operation) {
         (Permission::Allow, Operation::Write) => return None,
         (Permission::Allow, Operation::All) => Operation::Read,
         (_, operation) => operation,
     };
     let is_copied = acl.resource_type == ResourceType::Topic && acl.pattern == PatternType::Literal;
-    (is_copied && filter.contains(&acl.name)).then(|| Acl {
-        name: policy.remote(&acl.name),
-        operation,
-        ..acl
-    })
+    (is_copied && is_mirrored).then(|| Acl { name: policy.remote(&acl.name), operation, ..acl })
 }
 
 #[cfg(test)]
@@ -102,7 +104,8 @@ mod tests {
             let (resource_type, pattern) = (ResourceType::Topic, PatternType::Literal);
             let (name, principal, host) = (name.into(), "User:a".into(), "*".into());
             let acl = Acl { resource_type, pattern, name, principal, host, operation, permission };
-            mirrored(acl, &flow.topics(), &flow.policy).map(|acl| (acl.name, acl.operation))
+            let is_mirrored = flow.topics().contains(&acl.name).unwrap();
+            mirrored(acl, is_mirrored, &flow.policy).map(|acl| (acl.name, acl.operation))
         };
         assert_eq!(copy("t", Permission::Allow, Operation::Write), None);
         assert_eq!(copy("t", Permission::Allow, Operation::All), Some(("A.t".into(), Operation::Read)));

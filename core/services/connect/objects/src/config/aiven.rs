@@ -4,7 +4,7 @@ use jiff::tz::TimeZone;
 use klamm_connect_api::{Access, Config, ConfigError, ConfigKey, ConfigType, Importance, Settings};
 use klamm_connect_transforms::PlainJson;
 use klamm_service::Backoff;
-use klamm_service::config::keys::{bounded, choice, flag, text};
+use klamm_service::config::keys::{bounded, choice, flag, password, text};
 
 use super::store::{self, ACCESS_KEY, S3Extras, SECRET_KEY, StoreKeys};
 use super::{
@@ -100,7 +100,11 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         bounded(BACKOFF_MAX, "20000", 1, 86_400_000, "The longest wait after failed requests."),
     ];
     let renamed = RENAMED.map(|(old, current)| {
-        let new = if [ACCESS_KEY, SECRET_KEY].contains(&current) { password } else { string };
+        let new: fn(&str, &'static str) -> ConfigKey = if [ACCESS_KEY, SECRET_KEY].contains(&current) {
+            password
+        } else {
+            |name, help| text(name, help)
+        };
         new(old, "Deprecated.").importance(Importance::Low)
     });
     let unused =

@@ -9,9 +9,7 @@ mod tests;
 use std::fmt::Display;
 
 use jiff::tz::TimeZone;
-use klamm_connect_api::{
-    Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Settings, Validator,
-};
+use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, Importance, Settings};
 use klamm_schema::ModelOptions;
 use klamm_service::Backoff;
 use klamm_service::config::keys::{bounded, choice, flag, text};
