@@ -168,6 +168,7 @@ fn read_topics(from: &mut Configuration, config: &mut Config) -> Result<(), Fail
 
 /// The settings of the groups, and the defaults of those that SET can change.
 fn read_queries(from: &mut Configuration, config: &mut Config) -> Result<(), Failure> {
+    set(from, "klamm.sql.queries.run", &mut config.runs_queries)?;
     for name in ["num.standby.replicas", "session.timeout.ms", "heartbeat.interval.ms"] {
         let Some(value) = from.take_parsed::<u32>(&format!("consumer.{name}"))?.or(from.take_parsed(name)?)
         else {
