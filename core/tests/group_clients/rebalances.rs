@@ -223,6 +223,33 @@ fn a_pattern_finds_topics_that_come_later() {
     }
 }
 
+#[test]
+fn the_client_matches_a_pattern_of_another_syntax_and_reports_an_abandoned_match() {
+    let matches = |prefix: &String, topic: &str| match topic {
+        "hard" => Err("too many steps"),
+        _ => Ok(topic.starts_with(prefix.as_str())),
+    };
+    for kind in KINDS {
+        let broker = &mut broker(1);
+        let (mut config, options) = settings(kind);
+        config.cluster.metadata_max_age_ms = 2_000;
+        let mut a = Link::new(consumer((config, options), 1));
+        let pattern = TopicPattern::with_engine("u(", |text| Ok(text.replace('(', "")), matches).unwrap();
+        a.command(broker, ConsumerAction::SubscribePattern(pattern));
+        poll(broker, &mut [&mut a], 2_000);
+        assert_eq!(owned(&a), [].into(), "{kind:?}");
+
+        create(broker, "u2", 2);
+        poll(broker, &mut [&mut a], 12_000);
+        assert_eq!((owned(&a).len(), a.machine.pattern_error()), (2, None), "{kind:?}");
+
+        create(broker, "hard", 1);
+        poll(broker, &mut [&mut a], 4_000);
+        assert!(a.machine.pattern_error().unwrap().to_string().contains("hard, too many steps"), "{kind:?}");
+        assert_eq!(owned(&a).len(), 2, "{kind:?}");
+    }
+}
+
 /// Gives everything to the member with the highest user data.
 #[derive(Debug)]
 struct Highest(u8);

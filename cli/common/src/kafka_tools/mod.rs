@@ -9,11 +9,12 @@ pub mod formatter;
 pub use console_consumer::KafkaConsoleConsumer;
 pub use console_producer::KafkaConsoleProducer;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
+use klamm_java::Regex;
 use klamm_wire::Str;
-use regex_lite::Regex;
 
 use crate::client_properties::ClientProperties;
 use crate::connection::ClusterOptions;
@@ -54,7 +55,7 @@ impl TopicFilter {
         let Some(text) = text else { return Ok(Self(None)) };
         let pattern = text.trim().replace(',', "|").replace(' ', "");
         let pattern = pattern.trim_matches(['"', '\'']);
-        match Regex::new(&format!("^(?:{pattern})$")) {
+        match Regex::new(pattern) {
             Ok(regex) => Ok(Self(Some(regex))),
             Err(error) => Err(Failure::new(Exit::Usage, format!("`{text}` matches no topic"), error)),
         }
@@ -62,7 +63,21 @@ impl TopicFilter {
 
     /// Whether a topic is meant.
     pub fn matches(&self, topic: &Str) -> bool {
-        self.0.as_ref().is_none_or(|regex| regex.is_match(topic))
+        self.try_match(topic).unwrap_or(false)
+    }
+
+    /// Keeps the topics that are meant. It fails if a match exceeds its limit, because the topic could be meant.
+    #[doc(hidden)]
+    pub fn select<T>(&self, topics: BTreeMap<Str, T>) -> Result<BTreeMap<Str, T>, Failure> {
+        let is_meant = |(name, topic)| Ok(self.try_match(&name)?.then_some((name, topic)));
+        topics.into_iter().map(is_meant).filter_map(Result::transpose).collect()
+    }
+
+    /// Like [`Self::matches`], but a match that exceeds its limit is an error.
+    #[doc(hidden)]
+    pub fn try_match(&self, topic: &Str) -> Result<bool, Failure> {
+        let outcome = self.0.as_ref().map_or(Ok(true), |regex| regex.matches(topic));
+        outcome.map_err(|error| Failure::new(Exit::Usage, format!("cannot match the topic {topic}"), error))
     }
 }
 
@@ -84,5 +99,12 @@ mod tests {
         let filter = TopicFilter::new(Some("a.*,b")).unwrap();
         let matching = ["a", "abc", "b", "bc", "xa"].map(|topic| filter.matches(&topic.into()));
         assert_eq!(matching, [true, true, true, false, false]);
+
+        let filter = TopicFilter::new(Some(r"(?!_)(a|aa)+\1b")).unwrap();
+        let select = |name: &str| filter.select(BTreeMap::from([(name.into(), ())])).map(|kept| kept.len());
+        assert_eq!(
+            [select("aab").ok(), select("_aab").ok(), select(&"a".repeat(100)).ok()],
+            [Some(1), Some(0), None]
+        );
     }
 }

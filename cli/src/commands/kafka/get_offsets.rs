@@ -89,6 +89,9 @@ impl KafkaGetOffsets {
         let mut admin = AdminSession::open(&self.server.options()?)?;
         let (mut topics, _) = split("", admin.describe_topics(None)?, Str::to_string);
         topics.retain(|_, topic| !(self.exclude_internal_topics && topic.is_internal));
+        for (rule, name) in rules.iter().flat_map(|rule| topics.keys().map(move |name| (rule, name))) {
+            rule.topics.try_match(name)?;
+        }
         let chosen = |name: &TopicPartition| {
             (self.partitions.is_empty() || self.partitions.contains(&name.partition))
                 && rules.iter().any(|rule| rule.matches(name))

@@ -111,9 +111,12 @@ impl KafkaTopics {
         }
         let (mut topics, _) = split(WHAT, admin.describe_topics(None)?, Str::to_string);
         let filter = TopicFilter::new(self.topic.as_deref())?;
-        topics.retain(|name, topic| match &self.topic_id {
+        if self.topic_id.is_none() {
+            topics = filter.select(topics)?;
+        }
+        topics.retain(|_, topic| match &self.topic_id {
             Some(id) => topic.topic_id.to_string() == *id,
-            None => filter.matches(name) && !(self.exclude_internal && topic.is_internal),
+            None => !(self.exclude_internal && topic.is_internal),
         });
         if self.list {
             topics.keys().for_each(|name| print_line(name));

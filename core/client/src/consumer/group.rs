@@ -7,7 +7,10 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::classic::ConsumerProtocol;
 use super::reconciler::{API, Reconciler};
-use super::{Consumer, ConsumerConfig, ConsumerError, ConsumerOptions, Effects, GroupProtocol, TopicPattern};
+use super::{
+    Consumer, ConsumerConfig, ConsumerError, ConsumerOptions, Effects, GroupProtocol, PatternError,
+    TopicPattern,
+};
 use crate::cluster::Coordinated;
 use crate::group::classic::{Membership, Settings};
 use crate::group::heartbeats::Heartbeats;
@@ -159,11 +162,23 @@ impl Consumer {
         {
             reconciler.on_subscription_changed();
         }
-        self.pattern = pattern;
-        match self.group {
-            Group::Classic(_) if self.pattern.is_some() => self.match_pattern(),
-            _ => self.set_topics(topics),
+        (self.pattern, self.pattern_error) = (pattern, None);
+        if self.pattern.is_some() && self.coordinator_pattern().is_none() {
+            self.match_pattern();
+        } else {
+            self.set_topics(topics);
         }
+    }
+
+    /// The pattern, if the coordinator matches it.
+    pub(super) fn coordinator_pattern(&self) -> Option<&TopicPattern> {
+        self.pattern.as_ref().filter(|pattern| pattern.is_re2() && !matches!(self.group, Group::Classic(_)))
+    }
+
+    /// Why the latest metadata has a topic of which it is not known whether it belongs to the subscription.
+    #[doc(hidden)]
+    pub fn pattern_error(&self) -> Option<&PatternError> {
+        self.pattern_error.as_ref()
     }
 
     fn set_topics(&mut self, topics: SortedSet<Str>) {
@@ -180,16 +195,22 @@ impl Consumer {
         self.topics = topics;
     }
 
-    /// In the classic protocol the client matches the pattern. Internal topics are excluded.
+    /// Matches the pattern, unless the coordinator does. Internal topics are excluded.
     fn match_pattern(&mut self) {
-        let Some(pattern) = self.pattern.as_ref().filter(|_| self.cluster.has_all_topics()) else { return };
-        let matches = self.cluster.metadata.topics.iter().filter(|(name, topic)| {
-            !topic.is_internal
-                && topic.error != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
-                && pattern.matches(name)
-        });
-        let topics = matches.map(|(name, _)| name.clone()).collect();
-        if topics != self.topics {
+        let is_local = self.coordinator_pattern().is_none() && self.cluster.has_all_topics();
+        let Some(pattern) = self.pattern.as_ref().filter(|_| is_local) else { return };
+        let candidates = self.cluster.metadata.topics.iter();
+        let matched: Result<SortedSet<Str>, PatternError> = candidates
+            .filter(|(_, topic)| !topic.is_internal && topic.error != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            .filter_map(|(name, _)| {
+                pattern.try_match(name).map(|is_match| is_match.then(|| name.clone())).transpose()
+            })
+            .collect();
+
+        self.pattern_error = matched.as_ref().err().cloned();
+        if let Ok(topics) = matched
+            && topics != self.topics
+        {
             self.set_topics(topics);
         }
     }
@@ -199,7 +220,7 @@ impl Consumer {
         if self.is_subscribed() {
             self.leave_and_reset(now, fx);
             self.topics.clear();
-            (self.pattern, self.revocation) = (None, None);
+            (self.pattern, self.pattern_error, self.revocation) = (None, None, None);
             self.cluster.set_all_topics(false);
             if let Group::Classic(membership) = &mut self.group {
                 membership.protocol.topics.clear();
@@ -234,10 +255,10 @@ impl Consumer {
                 if membership.protocol.is_outdated(&self.cluster.metadata) {
                     membership.want_rejoin();
                 }
-                self.match_pattern();
             }
             Group::Consumer(reconciler) => reconciler.on_metadata(),
         }
+        self.match_pattern();
     }
 
     /// Moves membership on as far as it goes without a response.

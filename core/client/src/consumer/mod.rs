@@ -233,6 +233,7 @@ pub struct Consumer {
     /// Subscribed topics; empty when partitions are assigned by hand.
     topics: SortedSet<Str>,
     pattern: Option<TopicPattern>,
+    pattern_error: Option<PatternError>,
     partitions: Partitions,
     sessions: SortedMap<NodeRef, session::FetchSession>,
     /// The memory of the records that were decoded from the latest fetch response.
@@ -277,6 +278,7 @@ impl Consumer {
             topics: SortedSet::new(),
             partitions: Partitions::default(),
             pattern: None,
+            pattern_error: None,
             sessions: SortedMap::new(),
             decoded_bytes: 0,
             group,

@@ -114,7 +114,22 @@ const COMPILED_BYTES_MAX: usize = 1 << 20;
 #[derive(Clone, Debug)]
 pub struct TopicPattern {
     text: Str,
-    regex: Regex,
+    engine: Engine,
+}
+
+type Matcher = dyn Fn(&str) -> Result<bool, String> + Send + Sync + core::panic::RefUnwindSafe;
+
+#[derive(Clone)]
+enum Engine {
+    Re2(Regex),
+    /// Another syntax, which a coordinator does not know. A match can be abandoned.
+    Other(Arc<Matcher>),
+}
+
+impl fmt::Debug for Engine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if matches!(self, Self::Re2(_)) { "Re2" } else { "Other" })
+    }
 }
 
 impl TopicPattern {
@@ -132,7 +147,32 @@ impl TopicPattern {
         };
         // Unbalanced parentheses must not pair with those that are added.
         build(pattern)?;
-        Ok(Self { text: pattern.into(), regex: build(&format!(r"\A(?:{pattern})\z"))? })
+        Ok(Self { text: pattern.into(), engine: Engine::Re2(build(&format!(r"\A(?:{pattern})\z"))?) })
+    }
+
+    /// Compiles a pattern with another engine, such as Java's. The client matches it in both group protocols, as Kafka's does
+    /// for a `java.util.regex.Pattern`. A pattern that only RE2 accepts keeps that meaning.
+    ///
+    /// # Errors
+    /// The pattern is empty, or invalid in both syntaxes.
+    #[doc(hidden)]
+    pub fn with_engine<R, E>(
+        pattern: &str,
+        compile: fn(&str) -> Result<R, E>,
+        matches: fn(&R, &str) -> Result<bool, E>,
+    ) -> Result<Self, PatternError>
+    where
+        R: Send + Sync + core::panic::RefUnwindSafe + 'static,
+        E: fmt::Display + 'static,
+    {
+        match compile(pattern) {
+            Ok(_) if pattern.is_empty() => Self::new(pattern),
+            Ok(regex) => {
+                let matcher = move |topic: &str| matches(&regex, topic).map_err(|error| error.to_string());
+                Ok(Self { text: pattern.into(), engine: Engine::Other(Arc::new(matcher)) })
+            }
+            Err(error) => Self::new(pattern).map_err(|_| PatternError(error.to_string())),
+        }
     }
 
     /// The pattern as it was given.
@@ -142,7 +182,21 @@ impl TopicPattern {
 
     /// Whether the whole name matches.
     pub fn matches(&self, topic: &str) -> bool {
-        self.regex.is_match(topic.as_bytes())
+        self.try_match(topic) == Ok(true)
+    }
+
+    pub(super) fn try_match(&self, topic: &str) -> Result<bool, PatternError> {
+        match &self.engine {
+            Engine::Re2(regex) => Ok(regex.is_match(topic.as_bytes())),
+            Engine::Other(matcher) => {
+                matcher(topic).map_err(|reason| PatternError(format!("for the topic {topic}, {reason}")))
+            }
+        }
+    }
+
+    /// Whether a coordinator can match it.
+    pub(super) fn is_re2(&self) -> bool {
+        matches!(self.engine, Engine::Re2(_))
     }
 }
 

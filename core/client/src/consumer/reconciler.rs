@@ -80,10 +80,10 @@ impl Consumer {
     pub(super) fn advance_reconciler(&mut self, now: Now, fx: &mut Effects) {
         self.maybe_revoke(now, fx);
         self.maybe_gain(now, fx);
-        let may_join = self.may_join();
+        let (may_join, sends_pattern) = (self.may_join(), self.coordinator_pattern().is_some());
         let Group::Consumer(reconciler) = &mut self.group else { return };
         match reconciler.heartbeats.next_beat(now, &mut self.cluster, (API, may_join), fx) {
-            Ok(Some(beat)) if beat.version < PATTERN_SINCE && self.pattern.is_some() => {
+            Ok(Some(beat)) if beat.version < PATTERN_SINCE && sends_pattern => {
                 reconciler.heartbeats.reject();
                 self.on_group_failed(GroupError::Unsupported(API), fx);
             }
@@ -164,7 +164,11 @@ impl Consumer {
         if core::mem::take(&mut reconciler.must_subscribe) || beat.is_full {
             request.subscribed_topic_names = Some(self.topics.iter().cloned().collect());
             // The empty pattern removes an earlier one.
-            let pattern = self.pattern.as_ref().map_or("", |pattern| pattern.as_str());
+            let pattern = self
+                .pattern
+                .as_ref()
+                .filter(|pattern| pattern.is_re2())
+                .map_or("", |pattern| pattern.as_str());
             request.subscribed_topic_regex = (beat.version >= PATTERN_SINCE).then(|| pattern.into());
         }
         if core::mem::take(&mut reconciler.must_acknowledge) || beat.is_full {

@@ -132,7 +132,7 @@ impl KafkaConsumerPerfTest {
         }
         let filter = TopicFilter::new(self.include.as_deref())?;
         let (topics, _) = split("", admin.describe_topics(None)?, Str::to_string);
-        let matching = topics.into_iter().filter(|(name, topic)| filter.matches(name) && !topic.is_internal);
+        let matching = filter.select(topics)?.into_iter().filter(|(_, topic)| !topic.is_internal);
         let matching: Vec<Str> = matching.map(|(name, _)| name).collect();
         match matching.is_empty() {
             true => Err(Failure::new(Exit::Failure, "nothing to consume", "no topic matches --include")),

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use klamm_client::consumer::TopicPattern;
+use klamm_client::consumer::{PatternError, TopicPattern};
 use klamm_connect_api::client::with_prefix;
 use klamm_connect_api::{
     Config, ConfigDef, ConfigError, ConfigKey, ConfigType, ConnectorClass, ConnectorType, Importance,
     Settings, Validator,
 };
+use klamm_connect_transforms::java::Regex;
 use klamm_connect_transforms::with_default_registry;
 use klamm_service::config::keys::POSITIVE_OR_DEFAULT;
 
@@ -131,7 +132,7 @@ fn check_topics(config: &Config) -> Vec<ConfigError> {
         (true, true) => both("Set only one of topics and topics.regex"),
         (false, false) => both("Must configure one of topics or topics.regex"),
         _ if listed.any(|topic| topic == dead) => cycle("topics"),
-        _ if !dead.is_empty() && TopicPattern::new(regex).is_ok_and(|it| it.matches(dead)) => {
+        _ if !dead.is_empty() && topic_pattern(regex).is_ok_and(|it| it.matches(dead)) => {
             cycle("topics.regex")
         }
         _ => Vec::new(),
@@ -190,11 +191,16 @@ fn check_name(name: &str) -> Result<(), String> {
     if is_valid { Ok(()) } else { Err("A name must not be empty, or contain control characters".into()) }
 }
 
+/// Compiles `topics.regex`, which has Java's syntax.
+pub(crate) fn topic_pattern(pattern: &str) -> Result<TopicPattern, PatternError> {
+    TopicPattern::with_engine(pattern, Regex::new, Regex::matches)
+}
+
 fn check_pattern(pattern: &str) -> Result<(), String> {
     if pattern.is_empty() {
         Ok(())
     } else {
-        TopicPattern::new(pattern).map(drop).map_err(|error| error.to_string())
+        topic_pattern(pattern).map(drop).map_err(|error| error.to_string())
     }
 }
 

@@ -238,10 +238,18 @@ fn a_new_topic_gets_the_settings_of_the_first_group_that_includes_it() {
     let keys = config(keys).into_iter().map(|(key, value)| (format!("topic.creation.{key}"), value));
     let rules = CreationRules::new(&keys.collect()).unwrap();
     let shape = |name: &str| {
-        rules.topic(&name.into()).map(|it| (it.partitions, it.replication_factor, it.configs.len()))
+        rules.topic(&name.into()).unwrap().map(|it| (it.partitions, it.replication_factor, it.configs.len()))
     };
     assert_eq!(["logs", "logo", "audits"].map(shape), [Some((9, 3, 1)), Some((2, 3, 0)), Some((2, 3, 0))]);
-    assert_eq!(CreationRules::new(&Config::new()).unwrap().topic(&"t".into()), None);
+    assert_eq!(CreationRules::new(&Config::new()).unwrap().topic(&"t".into()).unwrap(), None);
+}
+
+#[test]
+fn a_pattern_of_topics_has_javas_syntax() {
+    let pattern = crate::definition::topic_pattern(r"(?!internal)\Qa.b\E-.*").unwrap();
+    assert_eq!(["a.b-1", "axb-1", "xa.b-1"].map(|topic| pattern.matches(topic)), [true, false, false]);
+    assert!(crate::definition::topic_pattern("(?P<name>a)b").unwrap().matches("ab"));
+    assert!(crate::definition::topic_pattern("(a").is_err());
 }
 
 #[test]

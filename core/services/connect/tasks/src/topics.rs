@@ -87,11 +87,19 @@ impl CreationRules {
     }
 
     /// How a topic is to be created; `None` if that is left to the brokers.
-    pub(crate) fn topic(&self, name: &Str) -> Option<NewTopic> {
-        let any = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.matches(name).unwrap_or(false));
-        let group =
-            self.0.iter().find(|group| any(&group.include) && !any(&group.exclude)).or(self.0.last())?;
-        Some(NewTopic { name: name.clone(), ..group.topic.clone() })
+    pub(crate) fn topic(&self, name: &Str) -> Result<Option<NewTopic>, Error> {
+        let any = |patterns: &[Regex]| {
+            let mut outcomes = patterns.iter().map(|pattern| pattern.matches(name));
+            outcomes.find(|outcome| *outcome != Ok(false)).unwrap_or(Ok(false)).map_err(Error::config)
+        };
+        let mut chosen = self.0.last();
+        for group in &self.0 {
+            if any(&group.include)? && !any(&group.exclude)? {
+                chosen = Some(group);
+                break;
+            }
+        }
+        Ok(chosen.map(|group| NewTopic { name: name.clone(), ..group.topic.clone() }))
     }
 }
 

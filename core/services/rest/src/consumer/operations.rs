@@ -6,6 +6,7 @@ use klamm_client::consumer::{
     CommittedOffset, ConsumerAction, ConsumerCommand, RequestId, StartAt, TopicPattern,
 };
 use klamm_common::types::{Offset, TopicPartition};
+use klamm_java::Regex;
 use klamm_service::http::StatusCode;
 use klamm_service::{ClientId, Cx};
 use klamm_wire::{ErrorCode, Str};
@@ -139,7 +140,8 @@ impl Instance {
                 (Subscription::Topics(topics.clone()), ConsumerCommand::Subscribe(topics).into())
             }
             (_, Some(text)) => {
-                let pattern = TopicPattern::new(&text).map_err(|error| Code::INVALID.because(error))?;
+                let pattern = TopicPattern::with_engine(&text, Regex::new, Regex::matches)
+                    .map_err(|error| Code::INVALID.because(error))?;
                 (Subscription::Pattern(text), ConsumerAction::SubscribePattern(pattern))
             }
         };

@@ -148,6 +148,9 @@ impl Instance {
     /// The consumer only waits for a topic that it may not describe.
     fn topic_error(&self) -> Option<Error> {
         let consumer = self.consumer.machine();
+        if let Some(error) = consumer.pattern_error() {
+            return Some(Code::INVALID.because(error));
+        }
         let subscribed =
             if let Subscription::Topics(topics) = &self.subscription { Some(topics) } else { None };
         let mut topics =

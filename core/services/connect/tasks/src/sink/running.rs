@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use klamm_client::consumer::{
     CommittedOffset, ConsumerAction, ConsumerCommand, ConsumerError, ConsumerEvent, ConsumerOutcome,
-    ExtendedConsumer, RequestId, TopicPattern,
+    ExtendedConsumer, RequestId,
 };
 use klamm_client::group::RevocationId;
 use klamm_common::types::TopicPartition;
@@ -14,6 +14,7 @@ use klamm_wire::{ErrorCode, Str};
 
 use super::delivery::Delivery;
 use crate::clients::{Endpoints, Role, check_authentication};
+use crate::definition::topic_pattern;
 use crate::job::{Launch, Outbox, Stop};
 
 /// After this time without room for records, the partitions are paused, so that the consumer can poll and stays in its group.
@@ -63,9 +64,7 @@ impl Running {
         let mut consumer =
             endpoint.consumer(cx, &format!("connector-consumer-{id}"), &id.connector, revocation_ms)?;
         let subscription = match values.text("topics.regex").filter(|pattern| !pattern.is_empty()) {
-            Some(pattern) => {
-                ConsumerAction::SubscribePattern(TopicPattern::new(pattern).map_err(Error::config)?)
-            }
+            Some(pattern) => ConsumerAction::SubscribePattern(topic_pattern(pattern).map_err(Error::config)?),
             None => {
                 let topics = values.list("topics").into_iter().filter(|topic| !topic.is_empty());
                 ConsumerCommand::Subscribe(topics.map(Str::from).collect()).into()
@@ -106,6 +105,9 @@ impl Running {
         }
         if self.phase == Phase::Working {
             check_authentication(&mut self.consumer)?;
+            if let Some(error) = self.consumer.machine().pattern_error() {
+                return Err(Error::config(error));
+            }
             if !self.is_paused {
                 self.delivery.put(cx)?;
             }

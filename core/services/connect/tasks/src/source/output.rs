@@ -325,7 +325,7 @@ impl Output {
         let handle = known.unwrap_or_else(|| self.producer.with(cx, |producer, _, _| producer.topic(name)));
         if known.is_none() {
             self.topics.insert(name.clone(), handle);
-            if let Some(topic) = self.rules.topic(name) {
+            if let Some(topic) = self.rules.topic(name)? {
                 self.creator = Some(TopicCreator::new(cx, &self.admin.0, &self.admin.1, topic)?);
                 return Ok(None);
             }
