@@ -13,6 +13,8 @@ const CHAOS_MS_MIN: u64 = 5_000;
 const SMALL_CHAOS_MS_MAX: u64 = 7_000;
 /// More clients than such a cluster has of its own.
 const OWN_CLIENTS_MAX: usize = 8;
+/// The largest single record of a service fits: a SQL command, or a connector's status with its trace.
+const SEGMENT_BYTES_MIN: i32 = 4 << 10;
 
 impl Plan {
     /// Draws such a cluster. A small one has no clients of its own, and a damaged one is not damaged.
@@ -41,6 +43,11 @@ impl Plan {
         };
         let focus = if is_elastic { &focus::ELASTIC } else { &focus::HOSTING };
         let mut plan = Self::draw_focused(seed, flaw, size, &cuts, Some(focus));
+        for topic in plan.machines.iter_mut().map(|machine| &mut machine.config.topic) {
+            // A producer splits a batch above `max.message.bytes`, but fails one that only exceeds the segment.
+            topic.segment_bytes = topic.segment_bytes.max(SEGMENT_BYTES_MIN);
+            topic.max_message_bytes = topic.max_message_bytes.min(topic.segment_bytes);
+        }
         let share = *random.pick(&[100_000, 300_000, 600_000]);
         let is_kept: Vec<bool> = TABLE.iter().map(|_| random.chance(share)).collect();
         plan.faults.retain(|(index, _)| is_kept[*index]);
