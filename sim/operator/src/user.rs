@@ -97,7 +97,10 @@ impl User {
             return;
         }
         let done = if self.count == 0 {
-            store.create("kafkatopics", resource(ORDERS, json!({"config": {"min.insync.replicas": 2}})));
+            // The operator may create the topic before the cluster's own admin client does.
+            let partitions = stage.clusters()[0].topics[0].partitions;
+            let spec = json!({"partitions": partitions, "replicas": 3, "config": {"min.insync.replicas": 2}});
+            store.create("kafkatopics", resource(ORDERS, spec));
             "creates the cluster".into()
         } else if now < self.calm_at {
             self.change(store)

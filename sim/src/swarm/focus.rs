@@ -205,6 +205,7 @@ pub(super) const ELASTIC: Focus = Focus {
     ],
     dynamic_quorum: 1_000_000,
     clients: &[],
+    topic: topics::leave_a_broker_free,
     ..HOSTING
 };
 

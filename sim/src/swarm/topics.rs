@@ -115,6 +115,15 @@ pub(super) fn allow_unclean(topic: &mut TopicPlan) {
     topic.set("unclean.leader.election.enable", "true".to_owned());
 }
 
+/// At most three replicas, so that one of four brokers can be drained.
+pub(super) fn leave_a_broker_free(_: &mut Stream, topic: &mut TopicPlan) {
+    topic.new.replication_factor = topic.new.replication_factor.min(3);
+    if topic.min_isr > 3 {
+        topic.min_isr = 3;
+        topic.set("min.insync.replicas", "3".to_owned());
+    }
+}
+
 /// Two or three replicas that sync their records, and no unclean elections.
 pub(super) fn replicate_safely(random: &mut Stream, topic: &mut TopicPlan) {
     topic.new.replication_factor = if random.chance(500_000) { 2 } else { 3 };
