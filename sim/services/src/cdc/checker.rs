@@ -65,10 +65,13 @@ impl CdcChecker {
         }
     }
 
-    fn check_slot(&self, stage: &mut Stage) {
-        let (databases, committed) = (self.databases.state(), self.offsets.committed);
+    fn check_slot(&mut self, stage: &mut Stage) {
+        let databases = self.databases.state();
         let advanced = databases.source.advanced_to();
-        if advanced > committed {
+        // While no replica has the whole log, the verdict waits for a later observation.
+        let is_known = advanced <= self.offsets.committed || self.offsets.read_log(stage);
+        let committed = self.offsets.committed;
+        if is_known && advanced > committed {
             stage.violate(
                 SLOT,
                 "the slot",

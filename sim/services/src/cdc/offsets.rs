@@ -1,8 +1,10 @@
-//! The source offsets that Kafka has reported as committed, taken from the workers' requests and responses.
+//! The source offsets that Kafka has committed, taken from the workers' requests and responses, and from the log.
 
 use std::collections::BTreeMap;
 
 use klamm_connect_cdc::postgres::Lsn;
+use klamm_service::DEFAULT_CLUSTER;
+use klamm_sim_host::{Stage, committed_records};
 use klamm_wire::batch::BatchView;
 use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ErrorCode, Records};
@@ -47,21 +49,21 @@ impl Offsets {
         }
     }
 
+    /// Adds the offsets whose response never arrived, for example at a worker that was killed. Returns whether the log is readable.
+    pub(super) fn read_log(&mut self, stage: &Stage) -> bool {
+        let Some(records) = committed_records(stage, DEFAULT_CLUSTER, "connect-offsets") else {
+            return false;
+        };
+        let logged =
+            records.iter().filter_map(|record| position(record.key.as_deref(), record.value.as_deref()));
+        self.committed = logged.fold(self.committed, Lsn::max);
+        true
+    }
+
     fn on_stored(&mut self, records: &Records) {
         let batch = BatchView::parse_first(&records.to_bytes()).expect("the broker has accepted it");
         for record in batch.records_decompressed(usize::MAX).into_iter().flatten().flatten() {
-            let Some(value) = record.value.filter(|_| record.key.is_some_and(|key| key.starts_with(KEY)))
-            else {
-                continue;
-            };
-            let offset: Value = serde_json::from_slice(&value).expect("an offset is JSON");
-            if offset["snapshot_completed"] == false {
-                continue;
-            }
-            let lsn = Lsn(offset["lsn_commit"]
-                .as_u64()
-                .or(offset["lsn"].as_u64())
-                .expect("an offset has a position"));
+            let Some(lsn) = position(record.key.as_deref(), record.value.as_deref()) else { continue };
             let highest = match batch.is_transactional() {
                 true => self.pending.entry((batch.producer_id(), batch.producer_epoch())).or_default(),
                 false => &mut self.committed,
@@ -69,4 +71,12 @@ impl Offsets {
             *highest = lsn.max(*highest);
         }
     }
+}
+
+/// The position up to which a record of the offsets topic covers all transactions.
+fn position(key: Option<&[u8]>, value: Option<&[u8]>) -> Option<Lsn> {
+    let value = value.filter(|_| key.is_some_and(|key| key.starts_with(KEY)))?;
+    let offset: Value = serde_json::from_slice(value).expect("an offset is JSON");
+    let lsn = || offset["lsn_commit"].as_u64().or(offset["lsn"].as_u64()).expect("an offset has a position");
+    (offset["snapshot_completed"] != false).then(|| Lsn(lsn()))
 }
