@@ -13,10 +13,12 @@ const README: &str = include_str!("../../README.md");
 const PAGE: &str = include_str!("../../docs/use/getting-started.md");
 
 /// The commands in the shell blocks of a page, without comments.
-fn commands(page: &str) -> impl Iterator<Item = &str> {
+fn commands(page: &str) -> impl Iterator<Item = String> {
     let blocks = page.split("```sh\n").skip(1).map(|text| text.split_once("```").expect("the block ends").0);
     let lines = blocks.flat_map(str::lines).map(|line| line.split("  #").next().unwrap_or(line).trim());
-    lines.filter(|line| !line.is_empty() && !line.starts_with("cargo "))
+    // The test has built the binary, and puts it on the path.
+    let lines = lines.map(|line| line.replace("cargo run --", "klamm"));
+    lines.filter(|line| !line.is_empty() && !line.starts_with("cargo ") && !line.starts_with("export PATH="))
 }
 
 fn bash(directory: &Path, line: &str) -> Command {

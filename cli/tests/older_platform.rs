@@ -88,7 +88,7 @@ fn check(work: &Path, data: &str) {
     let records = |topic| stdout(&["consume", topic, "-s", "-e", "-b", &platform.address]);
     let sql = |statement| stdout(&["sql", "--url", url(&platform, "sql"), "-o", "json", "-e", statement]);
 
-    eventually(&"only in the journal\n".to_owned(), || records("journal"));
+    eventually(&"synced\nonly in the journal\n".to_owned(), || records("journal"));
 
     let answers = fs::read(work.join("answers.json")).expect("a file");
     let answers: Vec<Value> = serde_json::from_slice(&answers).expect("JSON");

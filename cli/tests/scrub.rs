@@ -109,7 +109,7 @@ fn surviving_nodes_log_a_failure_by_default() {
 }
 
 /// Goal: with the default settings, bytes that are overwritten in the segment of a stopped node are found and repaired although no
-/// client reads them, and the log promises no `*.damaged` files, because there are none.
+/// client reads them, and that the replaced segment is kept until then.
 #[test]
 fn the_scrubber_repairs_a_replica_that_no_client_reads() {
     let cluster = Cluster::start();
@@ -139,8 +139,13 @@ fn the_scrubber_repairs_a_replica_that_no_client_reads() {
         "{}",
         cluster.log()
     );
-    assert!(!cluster.log().contains(".damaged"), "{}", cluster.log());
+    assert!(cluster.log().contains(".damaged"), "{}", cluster.log());
     cluster.wait_until("it is in the ISR again", || {
         cluster.succeed(&["cluster", "status"])["under_replicated"] == 0
+    });
+    cluster.wait_until("the repair has removed its files", || {
+        let files = fs::read_dir(cluster.segment(2).with_file_name("")).expect("a directory");
+        let mut names = files.map(|file| file.expect("an entry").file_name().to_string_lossy().into_owned());
+        !names.any(|name| name.ends_with(".damaged") || name == "klamm.repair")
     });
 }
