@@ -61,6 +61,12 @@ fn ranges(pattern: &str, text: &str) -> Result<Vec<Range<usize>>, RegexError> {
 }
 
 #[test]
+fn a_repeated_reluctant_group_matches_as_in_java() {
+    let found = Regex::new("([^a]+?)*.").unwrap().find_all("bbc").next().unwrap().unwrap();
+    assert_eq!(found.range(), 0..3);
+}
+
+#[test]
 fn the_limit_covers_lookaround_and_the_sum_over_all_matches() {
     let text = "a".repeat(5_000);
     for pattern in ["(?=a*b)|a", "(?<=b.*)|a", "(?>a*)b|a", r"(a*)\1b|a"] {
@@ -111,6 +117,8 @@ proptest! {
 
     #[test]
     fn matches_equal_those_of_another_engine(pattern in common_pattern(), text in "[abé]{0,12}") {
+        // The other engine differs from Java for a repeated group that is only a reluctant repetition.
+        prop_assume!(!pattern.contains("+?)*") && !pattern.contains("+?)?"));
         let other = fancy_regex::Regex::new(&pattern).unwrap();
         let expected: Vec<_> = other.find_iter(&text).map(|found| found.unwrap().range()).collect();
         prop_assert_eq!(ranges(&pattern, &text), Ok(expected));
