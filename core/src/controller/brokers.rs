@@ -22,7 +22,7 @@ use crate::config::Config;
 use crate::cx::Cx;
 use crate::event::Event;
 use crate::flaw::Flaw;
-use crate::image::{PartitionState, Registration, is_reserved_directory};
+use crate::image::{LOST_DIRECTORY, PartitionState, Registration, is_reserved_directory};
 use crate::sorted::SortedSet;
 use crate::types::{BrokerId, Offset};
 
@@ -134,7 +134,9 @@ impl Controller {
             |state: &PartitionState| !keeps_isr && (state.isr.contains(&id) || state.elr.contains(&id));
         records.extend(self.change_all(cx, is_affected, |topic, state, change| {
             let is_whole = clean || crashed.as_ref().is_some_and(|crashed| crashed.holds(&topic.name));
-            let kept = is_whole && registration.has_online_dir(state.directory(id));
+            // A replica that has reported damage cannot be elected, and its next report says whether it is complete.
+            let directory = state.directory(id);
+            let kept = is_whole && (registration.has_online_dir(directory) || directory == LOST_DIRECTORY);
             if kept { change.without(id) } else { change.lost(id) }
         }));
         soft.assume_alive(cx, id, epoch);

@@ -409,7 +409,9 @@ mod tests {
         let again = Happening::LeaderElected { from: None, to: 1, is_unclean: false };
         assert_eq!((&cluster.newest().what, cluster.newest().after_ms), (&again, Some(2_500)));
         cluster.now_ms = 20_000;
-        cluster.change(0, 2, &[2]);
+        let (isr, leader_recovery_state) = (Some([2].into()), 1);
+        let change = PartitionChangeRecord { topic_id: TOPIC, leader: 2, isr, ..Default::default() };
+        cluster.apply(PartitionChangeRecord { partition_id: 0, leader_recovery_state, ..change });
         let unclean = Happening::LeaderElected { from: Some(1), to: 2, is_unclean: true };
         assert!(cluster.timeline.moments.iter().any(|it| it.what == unclean));
     }

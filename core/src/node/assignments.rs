@@ -238,8 +238,10 @@ impl Node {
                 // is in use may be the last one in sync by now.
                 for (id, place) in told {
                     if place == Place::Lost && refused.contains(&id) {
-                        // A log that is already truncated must not lead as it is.
-                        if self.opening.contains(&id) && self.assignments.lost.contains(&id) {
+                        // A log that is already truncated must not lead as it is, or its followers would delete their copies.
+                        let has_others =
+                            self.env.image.partition(id).is_some_and(|state| state.replicas.len() > 1);
+                        if has_others && self.opening.contains(&id) && self.assignments.lost.contains(&id) {
                             self.assign_again(now);
                             continue;
                         }

@@ -19,6 +19,7 @@ use crate::event::{Event, Reason};
 use crate::flaw::Flaw;
 use crate::image::LOST_DIRECTORY;
 use crate::log::Lost;
+use crate::node::repair::LastEligible;
 use crate::node::{Node, Phase, RepairBug};
 use crate::replica::Partition;
 use crate::time::Now;
@@ -52,7 +53,8 @@ impl Node {
     pub(crate) fn is_repairable(&self, id: TopicIdPartition) -> bool {
         let me = self.env.config.node_id;
         let state = self.env.image.partition(id);
-        let has_others = state.is_some_and(|state| state.isr.iter().any(|other| *other != me));
+        let has_others =
+            state.is_some_and(|state| state.leader.is_some() && state.isr.iter().any(|other| *other != me));
         id != METADATA_PARTITION && self.phase == Phase::Serving && has_others
     }
 
@@ -105,6 +107,12 @@ impl Node {
     /// Sets a log aside where it is damaged, once the metadata says that this replica does not count. It is copied from there on.
     pub(crate) fn cut_damaged(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         let Some(offset) = self.assignments.damaged_at(id) else { return };
+        if self.last_eligible(id) == Some(LastEligible::Restored) {
+            // No other replica can lead any more. This one does, and is repaired when a second one has caught up.
+            self.assignments.forget_loss(id);
+            self.compare_directory(id);
+            return;
+        }
         let Some(partition) = self.partitions.get_mut(&id) else { return };
         let is_led = self.env.image.partition(id).is_some_and(|state| state.leader.is_some());
         if !partition.log.is_open() || partition.follower().is_none() || !is_led {

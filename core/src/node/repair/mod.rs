@@ -201,7 +201,15 @@ impl Node {
             && state.replicas.len() > 1
             && state.is_in_sync_or_eligible(me)
             && eligible.all(|replica| state.directory(*replica) == LOST_DIRECTORY);
-        if !is_last || !self.opening.contains(&id) || !partition.log.is_unsettled() {
+        if !is_last {
+            return None;
+        }
+        if !partition.log.is_unsettled() {
+            // Its damage was found while it was in use, and nothing was removed. An empty log may be on a new disk.
+            let is_complete = partition.log.is_open() && partition.log.log_end_offset() > 0;
+            return is_complete.then_some(LastEligible::Restored);
+        }
+        if !self.opening.contains(&id) {
             return None;
         }
 
