@@ -25,7 +25,7 @@ fn large_row() -> (Columns, Vec<Value>) {
         ("LETTERS", SqlType::String, letters.clone()),
         ("BRACKETS", SqlType::String, Value::from(&*("[".repeat(LARGE / 2) + &"]".repeat(LARGE / 2)))),
         ("OCTETS", SqlType::Bytes, Value::Bytes(vec![0xff; LARGE].into())),
-        ("LIST", SqlType::array(SqlType::String), Value::Array(vec![Value::from(""); LARGE])),
+        ("MANY", SqlType::array(SqlType::String), Value::Array(vec![Value::from(""); LARGE])),
         ("FEW", SqlType::array(SqlType::String), Value::Array(vec![letters; 15])),
         (
             "PAIRS",
@@ -58,7 +58,12 @@ fn arguments(ty: &ParamType) -> &'static [&'static str] {
         }
         ParamType::Decimal => &["CAST('9e998' AS DECIMAL(999, 0))", "CAST('-1e-999' AS DECIMAL(999, 999))"],
         ParamType::IntervalUnit => &["DAYS"],
-        ParamType::Array(_) => &["list", "few"],
+        ParamType::Array(element) => match **element {
+            ParamType::Exact(SqlType::Integer) => &["ARRAY[2147483647, 2147483647]"],
+            ParamType::Exact(SqlType::BigInt) => &["ARRAY[9223372036854775807, 9223372036854775807]"],
+            ParamType::Exact(SqlType::Double) => &["ARRAY[1e308, 1e308]"],
+            _ => &["many", "few"],
+        },
         ParamType::Map(_, value) => match **value {
             ParamType::Exact(SqlType::Integer) => &["MAP(letters := 2147483647)"],
             ParamType::Exact(SqlType::BigInt) => &["MAP(letters := 9223372036854775807)"],
