@@ -42,8 +42,9 @@ pub(crate) fn relies_on(world: &World, node: NodeId, corruption: &Corruption) ->
         end if end > log.end => ".damaged",
         _ => return false,
     };
-    let mut files = world.machines[node].disk.files(log.dir, &corruption.partition.to_string(), suffix);
-    files.any(|file| corruption.is_in(file))
+    let (disk, name) = (&world.machines[node].disk, corruption.partition.to_string());
+    disk.files(log.dir, &name, suffix).any(|file| corruption.is_in(file))
+        && disk.durable_files(log.dir, &name, suffix).into_iter().any(|file| corruption.is_in(file))
 }
 
 /// A log was loaded or truncated: every corrupted batch of its partition must still be intact somewhere.

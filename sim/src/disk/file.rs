@@ -97,6 +97,11 @@ impl File {
         &self.cached
     }
 
+    /// What a power loss would leave of the synced bytes. The cache can hide damage in them.
+    pub(crate) fn durable_bytes(&self) -> &[u8] {
+        &self.durable
+    }
+
     /// Whether something would be at stake if the power went now.
     pub(crate) fn is_dirty(&self) -> bool {
         !self.pending.is_empty() || !self.stale.is_empty()

@@ -85,6 +85,11 @@ impl Disk {
         self.tree.files_in(dir, log, suffix).map(File::bytes).collect::<Vec<_>>().into_iter()
     }
 
+    /// Like [`Self::files`], but below the cache.
+    pub(crate) fn durable_files(&self, dir: DirIndex, log: &str, suffix: &str) -> Vec<&[u8]> {
+        self.tree.files_in(dir, log, suffix).map(File::durable_bytes).collect()
+    }
+
     /// The contents of a log directory's journal.
     pub(crate) fn journal_files(&self, dir: DirIndex) -> impl Iterator<Item = &[u8]> {
         klamm_core::journal::FILES.iter().filter_map(move |name| self.tree.content(&Path::new(dir, *name)))
