@@ -133,7 +133,10 @@ impl Node {
         let here = self.partitions.values().filter(|partition| partition.dir == dir);
         let entries = here.filter_map(|partition| {
             // What a log has lost is found again by the next life, until the controller knows of it.
-            let is_secret = checkpoint == Checkpoint::RecoveryPoint && self.hides_loss(partition.id);
+            // One that is damaged in use is unchanged, and has synced more than was read at the start.
+            let is_secret = checkpoint == Checkpoint::RecoveryPoint
+                && self.hides_loss(partition.id)
+                && !self.assignments.is_damaged(partition.id);
             let known = (partition.log.is_loaded() || partition.log.is_being_cut()) && !is_secret;
             let offset = if known { Some(of(partition)) } else { as_read(&partition.name) };
             Some((partition.name.clone(), offset?))
