@@ -369,6 +369,7 @@ impl Node {
     /// A log is cut, or empty: goes on fetching.
     pub(crate) fn on_truncated(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         self.resume_repair(now, id);
+        self.restore_log_start(now, fx, id);
         self.report_truncation_loss(fx, id);
         // Meanwhile this node may have been made the leader, which waited for the log.
         match self.opening.contains(&id) {

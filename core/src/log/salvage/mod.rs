@@ -170,12 +170,20 @@ impl Log {
         self.search(config, Query { offset, end, epochs, gaps_end, scope })
     }
 
+    /// The former log start offset, if the log ends below it: the records in between were deleted on purpose.
+    pub(crate) fn former_start(&self) -> Option<Offset> {
+        let start = self.plan_to_restore()?.epochs.entries().first()?.start_offset;
+        (start > self.log_end_offset).then_some(start)
+    }
+
     /// A search of the kept files for the next batch of the former log; `None` if the log has taken another history since.
     pub(crate) fn search_former(&self, config: &Config) -> Option<Search> {
         // Beyond the plan's end, its epochs say whether the log is still a prefix of the former one.
         let last = self.log_end_offset - 1;
         let continues = |plan: &&RepairPlan| {
-            self.epochs.epoch_of(last).is_none_or(|epoch| plan.epochs.epoch_of(last) == Some(epoch))
+            // Below the former log start offset, the plan has no epochs.
+            let epochs = self.epochs.epoch_of(last).zip(plan.epochs.epoch_of(last));
+            epochs.is_none_or(|(now, former)| now == former)
         };
         let plan = self.plan_to_restore().filter(continues)?;
 

@@ -22,9 +22,11 @@ pub(crate) use reads::Reader;
 pub(crate) use recover::Attempt;
 pub(crate) use wire::is_lookup;
 
+use crate::disk::Checkpoint;
 use crate::edge::Effects;
 use crate::image::LOST_DIRECTORY;
 use crate::node::{Node, Phase};
+use crate::replica::Partition;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::{Now, Timestamp};
 use crate::timer::Timer;
@@ -137,6 +139,15 @@ impl Node {
         self.arm_repair(now, id, NEXT_STEP_MS);
     }
 
+    /// The first batch of a log may have begun below its start, for which the checkpoint was lowered. A deletion that this replica
+    /// has confirmed must stay durable.
+    pub(super) fn restore_log_start(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        let Partition { log, dir, .. } = &self.partitions[&id];
+        if log.is_in_repair() && log.log_start_offset() > log.segment_start(log.log_start_offset()) {
+            self.write_checkpoint(now, fx, *dir, Checkpoint::LogStartOffset);
+        }
+    }
+
     /// Takes the next step of a repair.
     pub(super) fn continue_repair(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         self.arm_repair(now, id, POLL_MS);
@@ -155,6 +166,9 @@ impl Node {
             }
         }
 
+        if !self.is_searchable(id) {
+            return;
+        }
         // Reading back would only find the known damage again.
         let must_wait = self.repairs.known_damage.contains_key(&id) || self.moves.is_moving(id);
         if !must_wait && !self.repairs.of(id).is_reviewing {
@@ -197,9 +211,14 @@ impl Node {
         let me = self.env.config.node_id;
         let (state, partition) = (self.env.image.partition(id)?, self.partitions.get(&id)?);
         let mut eligible = state.isr.iter().chain(&state.elr);
+        // Where no replica is eligible, the controller elects the last known leader.
+        let is_last_known = state.isr.is_empty()
+            && state.elr.is_empty()
+            && state.last_known_elr[..] == [me]
+            && state.directory(me) == LOST_DIRECTORY;
         let is_last = state.leader.is_none()
             && state.replicas.len() > 1
-            && state.is_in_sync_or_eligible(me)
+            && (state.is_in_sync_or_eligible(me) || is_last_known)
             && eligible.all(|replica| state.directory(*replica) == LOST_DIRECTORY);
         if !is_last {
             return None;

@@ -51,6 +51,12 @@ impl Node {
 
     /// Looks for the next batch of a log that has no leader.
     pub(super) fn restore_next(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
+        let partition = self.partitions.get_mut(&id).expect("the log is in a repair");
+        if let Some(start) = partition.log.former_start() {
+            partition.reset_to(&mut self.env.cx(now, fx), start);
+            return self.lower_recovery_point(now, fx, id);
+        }
+
         let Some(attempt) = self.begin_attempt(now, id, None) else { return };
         match self.partitions[&id].log.search_former(&self.env.config) {
             Some(search) => self.begin_search(now, fx, id, search, Searcher::Own(attempt)),
