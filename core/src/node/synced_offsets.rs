@@ -47,6 +47,10 @@ impl Node {
         if !directory.is_online() || directory.synced.is_empty() || self.phase >= Phase::Stopping {
             return;
         }
+        if directory.has_synced_offsets {
+            // The file is from before the start, and may be the only one that knows how far other logs are synced.
+            return self.write_checkpoint(now, fx, dir, Checkpoint::RecoveryPoint);
+        }
         if !directory.writing.insert(Checkpoint::RecoveryPoint) {
             // All of them are on their way: what was synced since comes next.
             let at = now.monotonic.after_ms(self.env.config.synced_checkpoint_interval_ms.max(1));
