@@ -30,7 +30,9 @@ const LOOK_MS: u64 = 20;
 pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Violation> {
     let random = &mut Stream::new(plan.luck, "core");
     // A voter that has lost records gives no vote: a bare majority with it elects nobody.
-    if plan.machines.len() < 2 || world.faults.has_damaged_voter || !random.chance(500_000) {
+    // A replica outside the core may have the only intact copy of a batch.
+    let needs_all = world.faults.has_damaged_voter || !world.faults.corruptions.is_empty();
+    if plan.machines.len() < 2 || needs_all || !random.chance(500_000) {
         return Ok(());
     }
     let core = draw_core(world, plan, random);
