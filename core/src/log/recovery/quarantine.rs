@@ -43,7 +43,12 @@ impl Log {
         if self.loader().keeping.is_some() {
             return true;
         }
-        let (end, compacted_end, owed_end) = (self.log_end_offset, self.compacted_end(), self.owed_end());
+        let (end, compacted_end) = (self.log_end_offset, self.compacted_end());
+        let epochs = self.loader().former_epochs.clone();
+        let epochs_end = end.max(epochs.entries().last().map_or(0, |newest| newest.start_offset) + 1);
+        // The part that this load removes can show that the log has taken another history since the plan.
+        let has_diverged = self.plan.as_ref().is_some_and(|plan| !plan.agrees_with(&epochs, epochs_end));
+        let owed_end = if has_diverged { 0 } else { self.owed_end() };
         let (opening, stop) = (self.loader().opening, self.loader().stop);
 
         let synced_end = match (opening.truncate_to, stop) {
@@ -63,11 +68,9 @@ impl Log {
         }
         let prefers_untagged = opening.truncate_to.is_none() && !self.is_in_repair();
         if let Some(lost_from) = lost_from {
-            let epochs = core::mem::take(&mut self.loader().former_epochs);
-            let newest_start = epochs.entries().last().map_or(0, |newest| newest.start_offset);
             let former = Former {
                 epochs,
-                epochs_end: end.max(newest_start + 1),
+                epochs_end,
                 end: end.max(synced_end),
                 compacted_end,
                 untagged_from: if prefers_untagged { lost_from } else { Offset::MAX },

@@ -170,10 +170,10 @@ impl Log {
         self.search(config, Query { offset, end, epochs, gaps_end, scope })
     }
 
-    /// The former log start offset, if the log ends below it: the records in between were deleted on purpose.
+    /// The former log start offset, if the log begins below it: the records in between were deleted on purpose.
     pub(crate) fn former_start(&self) -> Option<Offset> {
         let start = self.plan_to_restore()?.epochs.entries().first()?.start_offset;
-        (start > self.log_end_offset).then_some(start)
+        (start > self.log_start_offset).then_some(start)
     }
 
     /// A search of the kept files for the next batch of the former log; `None` if the log has taken another history since.
@@ -204,7 +204,7 @@ impl Log {
         let Wanted { offset, epoch, end, checksums, takes_complete } = wanted;
         let mut epochs = LeaderEpochs::default();
         epochs.assign(epoch, 0);
-        let scope = Scope::Copies { checksums, takes_complete };
+        let scope = Scope::Copies { checksums, takes_complete, log_start_offset: self.log_start_offset };
         self.search(config, Query { offset, end, epochs, gaps_end: 0, scope })
     }
 

@@ -78,7 +78,7 @@ impl RepairPlan {
     }
 
     /// Whether a log with these epochs has the history of the former log below `end`, as far as both know it.
-    pub(super) fn agrees_with(&self, epochs: &LeaderEpochs, end: Offset) -> bool {
+    pub(in crate::log) fn agrees_with(&self, epochs: &LeaderEpochs, end: Offset) -> bool {
         let last = end.min(self.end) - 1;
         self.epochs.epoch_of(last).zip(epochs.epoch_of(last)).is_none_or(|(former, now)| former == now)
     }

@@ -43,6 +43,8 @@ pub(crate) enum Found {
     Damaged(Wanted),
     /// There is no such batch.
     Nothing,
+    /// There is no such batch, because the log has deleted its records below this offset.
+    Deleted(Offset),
     /// Not every file could be read.
     Unknown,
 }
@@ -55,7 +57,7 @@ pub(super) enum Scope {
     /// The files that a repair has kept of this log.
     Former { dropped_end: Offset, repair: u32, untagged_from: Offset },
     /// All files, for a batch of another log.
-    Copies { checksums: Vec<u32>, takes_complete: bool },
+    Copies { checksums: Vec<u32>, takes_complete: bool, log_start_offset: Offset },
 }
 
 /// What is searched for.
@@ -364,7 +366,7 @@ impl Search {
         };
         fits && match scope {
             Scope::Segments { .. } | Scope::Former { .. } => is_confirmed,
-            Scope::Copies { checksums, takes_complete } => {
+            Scope::Copies { checksums, takes_complete, .. } => {
                 let is_complete = header.records_count > header.last_offset_delta;
                 checksums.contains(&header.crc) || (*takes_complete && is_complete && is_confirmed)
             }
@@ -395,6 +397,9 @@ impl Search {
         let dropped_end = match *scope {
             Scope::Segments { dropped_end } | Scope::Former { dropped_end, .. } => dropped_end,
             Scope::Copies { .. } if self.has_failed_reads => return Found::Unknown,
+            Scope::Copies { log_start_offset, .. } if log_start_offset > *offset => {
+                return Found::Deleted(log_start_offset);
+            }
             Scope::Copies { .. } => return Found::Nothing,
         };
 

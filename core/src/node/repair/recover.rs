@@ -35,6 +35,8 @@ pub(crate) struct Attempt {
     unasked: Vec<BrokerId>,
     /// A replica could not say whether it has a copy.
     is_inconclusive: bool,
+    /// The lowest log start offset of the replicas that have deleted the batch.
+    deleted_end: Option<Offset>,
 }
 
 impl Node {
@@ -52,9 +54,16 @@ impl Node {
     /// Looks for the next batch of a log that has no leader.
     pub(super) fn restore_next(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         let partition = self.partitions.get_mut(&id).expect("the log is in a repair");
-        if let Some(start) = partition.log.former_start() {
-            partition.reset_to(&mut self.env.cx(now, fx), start);
-            return self.lower_recovery_point(now, fx, id);
+        match partition.log.former_start() {
+            Some(start) if start > partition.log.log_end_offset() => {
+                return self.skip_deleted(now, fx, id, start);
+            }
+            Some(start) => {
+                let marks = Marks { high_watermark: start, log_start_offset: start };
+                partition.on_leader_marks(&mut self.env.cx(now, fx), marks);
+                self.restore_log_start(now, fx, id);
+            }
+            None => {}
         }
 
         let Some(attempt) = self.begin_attempt(now, id, None) else { return };
@@ -62,6 +71,14 @@ impl Node {
             Some(search) => self.begin_search(now, fx, id, search, Searcher::Own(attempt)),
             None => self.on_not_found(now, fx, &attempt),
         }
+    }
+
+    /// Lets a log that restores itself continue behind records that were deleted on purpose.
+    fn skip_deleted(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition, start: Offset) {
+        let partition = self.partitions.get_mut(&id).expect("the log is in a repair");
+        assert!(start > partition.log.log_end_offset(), "only records that the log lacks are skipped");
+        partition.reset_to(&mut self.env.cx(now, fx), start);
+        self.lower_recovery_point(now, fx, id);
     }
 
     /// The leader that this replica follows, and its epoch.
@@ -100,6 +117,7 @@ impl Node {
             wanted: None,
             unasked,
             is_inconclusive: false,
+            deleted_end: None,
         })
     }
 
@@ -161,6 +179,9 @@ impl Node {
                 attempt.wanted = Some(Wanted { end: wanted.end.min(Offset::MAX / 4), ..wanted });
             }
             Found::Nothing => {}
+            Found::Deleted(end) => {
+                attempt.deleted_end = Some(attempt.deleted_end.map_or(end, |other| other.min(end)))
+            }
             Found::Damaged(_) | Found::Unknown => attempt.is_inconclusive = true,
         }
 
@@ -213,6 +234,13 @@ impl Node {
 
     fn on_not_found(&mut self, now: Now, fx: &mut Effects, attempt: &Attempt) {
         let repair = self.repairs.of(attempt.id);
+        let is_decided = attempt.leader.is_none() && !attempt.is_inconclusive;
+        if let Some(start) = attempt.deleted_end.filter(|end| is_decided && *end > attempt.position.0) {
+            // This replica had missed the deletion.
+            repair.on_progress(now);
+            return self.skip_deleted(now, fx, attempt.id, start);
+        }
+
         repair.is_attempting = false;
         repair.retry_at = repair.backoff.fail(now.monotonic, &mut self.env.rng);
         if attempt.leader.is_none() {

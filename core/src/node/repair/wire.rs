@@ -103,6 +103,7 @@ pub(super) fn response(id: TopicIdPartition, found: Found, high_watermark: Offse
     match found {
         Found::Batches(batches) => data.records = Some(batches.into()),
         Found::Nothing => {}
+        Found::Deleted(log_start_offset) => data.log_start_offset = log_start_offset,
         Found::Unknown => data.error_code = ErrorCode::KAFKA_STORAGE_ERROR,
         Found::Damaged(Wanted { offset, epoch, end, checksums, takes_complete }) => {
             let checksum = |sum: u32| AbortedTransaction { producer_id: sum.into(), first_offset: offset };
@@ -130,6 +131,7 @@ pub(super) fn found_in(response: FetchResponse) -> (Found, Offset) {
 
     let found = match (data.error_code, &data.records) {
         (ErrorCode::NONE, Some(records)) if !records.is_empty() => Found::Batches(records.to_bytes()),
+        (ErrorCode::NONE, _) if data.log_start_offset > 0 => Found::Deleted(data.log_start_offset),
         (ErrorCode::NONE, _) => Found::Nothing,
         (ErrorCode::CORRUPT_MESSAGE, _) if data.diverging_epoch.epoch >= 0 => {
             let checksums = data.aborted_transactions.iter().flatten();
@@ -168,7 +170,7 @@ mod tests {
             assert_eq!(Lookup::parse(&request), Some((ID, lookup)));
         }
 
-        let others = [Found::Nothing, Found::Unknown, Found::Batches(vec![1, 2].into())];
+        let others = [Found::Nothing, Found::Deleted(20), Found::Unknown, Found::Batches(vec![1, 2].into())];
         for found in all.map(Found::Damaged).into_iter().chain(others) {
             let Response::Fetch(response) = response(ID, found.clone(), 60) else { panic!("it is a fetch") };
             assert_eq!(found_in(response), (found, 60));
