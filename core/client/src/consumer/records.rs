@@ -95,7 +95,8 @@ fn read_batch(
 ) -> Result<usize, BatchError> {
     let header = batch.header();
     let is_log_append_time = batch.is_log_append_time();
-    let decoded = batch.records_bounded(limit)?;
+    // The limit is on growth. The batch itself is in memory already.
+    let decoded = batch.records_bounded(limit.max(batch.len()))?;
     let content_bytes = decoded.content_len();
     // The count is not trusted beyond the size of the batch.
     records.reserve(usize::try_from(header.records_count).unwrap_or(0).min(batch.len()));
