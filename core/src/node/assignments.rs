@@ -258,6 +258,11 @@ impl Node {
                     if is_so {
                         self.assignments.untold.remove(&id);
                     }
+                    // A repair has met further damage before its second report, so the metadata will not change.
+                    if is_so && place == Place::Lost && self.known_directory(id) == LOST_DIRECTORY {
+                        self.compare_directory(id);
+                        self.arm_repair(now, id, 0);
+                    }
                 }
             }
             Ok(Response::AssignReplicasToDirs(_)) | Err(Lost) => self.assign_again(now),

@@ -100,6 +100,8 @@ impl Node {
         if self.known_directory(id) == LOST_DIRECTORY {
             return self.tell_loss(fx, id, lost);
         }
+        // A log that is not in use is not set aside. Damage that it still has is reported again once it is used.
+        self.assignments.forget_loss(id);
         self.opening.insert(id);
         self.on_loss(fx, id, lost);
     }

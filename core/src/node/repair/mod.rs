@@ -151,6 +151,9 @@ impl Node {
     /// Takes the next step of a repair.
     pub(super) fn continue_repair(&mut self, now: Now, fx: &mut Effects, id: TopicIdPartition) {
         self.arm_repair(now, id, POLL_MS);
+        if self.phase == Phase::Serving && !self.opening.contains(&id) {
+            self.cut_damaged(now, fx, id);
+        }
         if self.phase != Phase::Serving || !self.is_searchable(id) || !self.partitions[&id].log.is_in_repair()
         {
             return;
