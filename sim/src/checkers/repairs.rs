@@ -18,6 +18,8 @@ pub(crate) struct Corruption {
     pub(crate) offsets: Range<Offset>,
     /// As it was.
     pub(crate) batch: Vec<u8>,
+    /// A replica has deleted it on purpose, and with it perhaps the intact copy.
+    pub(crate) is_deleted: bool,
 }
 
 impl Corruption {
@@ -32,6 +34,13 @@ impl Corruption {
 /// Below this offset, some replica has deleted the records on purpose.
 pub(crate) fn retained_start(truth: &Truth) -> Offset {
     truth.logs().map(|(_, log)| log.start).max().unwrap_or(0)
+}
+
+/// A replica has advanced its log start offset.
+pub(crate) fn on_deletion(world: &mut World, partition: &TopicPartition, start: Offset) {
+    for corruption in world.faults.corruptions.iter_mut().filter(|it| it.partition == *partition) {
+        corruption.is_deleted |= corruption.offsets.start < start;
+    }
 }
 
 /// Whether a node has an intact copy that it must keep: synced in its log, or in a kept file while its log ends before the batch.
@@ -63,10 +72,22 @@ pub(crate) fn check_copies(world: &mut World, node: NodeId, partition: &TopicPar
         })
     };
 
+    let corruptions = || world.faults.corruptions.iter().filter(|it| it.partition == *partition);
     let start = retained_start(truth);
-    let is_owed = |it: &&Corruption| it.partition == *partition && it.offsets.start >= start;
-    if let Some(lost) = world.faults.corruptions.iter().filter(is_owed).find(|it| !survives(it)) {
-        let Range { start, end } = lost.offsets;
+    let is_owed = |it: &&Corruption| !it.is_deleted && it.offsets.start >= start;
+    let lost = corruptions().filter(is_owed).find(|it| !survives(it)).map(|it| it.offsets.clone());
+
+    // A leader that has missed a deletion can be left with the only copy of a batch, and that is corrupt.
+    let leader = truth.logs().filter(|(_, log)| log.leads.is_some()).max_by_key(|(_, log)| log.leads);
+    let end = truth.log(node).map_or(0, |log| log.end);
+    let blocked = leader.filter(|(_, log)| {
+        corruptions().any(|it| it.is_deleted && it.offsets.start >= log.start.max(end) && !survives(it))
+    });
+    if let Some(leader) = blocked.map(|(leader, _)| leader).filter(|_| lost.is_none()) {
+        world.ledger.damage_logs(leader, core::slice::from_ref(partition));
+    }
+
+    if let Some(Range { start, end }) = lost {
         let sentence =
             format!("n{node} deleted the last intact copy of the committed batch [{start}, {end})");
         world.ledger.violate(Check::Ack, world.now(), name, sentence);

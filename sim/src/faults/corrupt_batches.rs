@@ -90,8 +90,12 @@ fn corrupt(
     }
     let (segment, at, entry, bytes) = *batches.get(random.index(batches.len().max(1)))?;
 
-    let corruption =
-        Corruption { partition: name.clone(), offsets: entry.base..entry.end, batch: bytes.to_vec() };
+    let corruption = Corruption {
+        partition: name.clone(),
+        offsets: entry.base..entry.end,
+        batch: bytes.to_vec(),
+        is_deleted: false,
+    };
     let is_spare = |other| other != node && repairs::relies_on(world, other, &corruption);
     let is_allowed = world.faults.corruptions.len() < CORRUPTIONS_MAX
         // The CRC does not cover the magic byte.

@@ -251,8 +251,10 @@ impl Offsets {
                         .into_iter()
                         .flat_map(|truth| truth.logs())
                         .filter(|(_, log)| log.start < offset);
-                    (received.behind, received.has_missed_deletion) =
-                        (behind.map(|(node, _)| node).collect(), false);
+                    let behind: Vec<_> = behind.map(|(node, log)| (node, log.leads.is_some())).collect();
+                    // A deposed leader can confirm a deletion after its successor was elected.
+                    received.has_missed_deletion = behind.iter().any(|(_, leads)| *leads);
+                    received.behind = behind.into_iter().map(|(node, _)| node).collect();
                 }
             }
         }

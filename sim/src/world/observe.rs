@@ -129,6 +129,7 @@ impl World {
                 self.replicas.on_truncated(node, partition, *to);
             }
             Observation::LogStartMoved { partition, log_start_offset, cause } => {
+                repairs::on_deletion(self, partition, *log_start_offset);
                 if matches!(cause, LogStartCause::RetentionTime | LogStartCause::RetentionSize) {
                     self.check_cleaning(node, partition, |truth| {
                         cleaning::uncommitted(truth, node, *log_start_offset, "deleted")
