@@ -1,7 +1,7 @@
 //! MON: within one life of a node, log starts do not go back, and within an epoch high watermarks do not.
 
 use klamm_core::event::Event;
-use klamm_core::sorted::{SortedMap, SortedSet};
+use klamm_core::sorted::SortedMap;
 use klamm_core::types::{Offset, TopicPartition};
 
 use super::Check;
@@ -14,7 +14,7 @@ pub struct Marks {
     high_watermarks: SortedMap<TopicPartition, Offset>,
     log_starts: SortedMap<TopicPartition, Offset>,
     /// Replicas that have lost synced records, and say so.
-    damaged: SortedSet<TopicPartition>,
+    damaged: SortedMap<TopicPartition, Offset>,
     /// Where logs ended that were loaded, of those not heard of since.
     loaded: SortedMap<TopicPartition, Offset>,
 }
@@ -37,7 +37,9 @@ impl Marks {
             }
             // Everything goes, and the log begins where its leader's does.
             Event::LogTruncated { partition, to, .. } => {
-                let is_damaged = self.damaged.remove(partition);
+                // A follower can truncate a diverging end before its repair truncates at the damage.
+                let is_damaged = self.damaged.contains_key(partition);
+                self.damaged.retain(|other, offset| other != partition || *offset < *to);
                 if is_damaged || *to <= self.log_starts.get(partition).copied().unwrap_or(0) {
                     // Nothing is left, or what is left counts no more: this is another copy, which begins anew.
                     self.high_watermarks.remove(partition);
@@ -60,11 +62,10 @@ impl Marks {
                 return;
             }
             Event::SyncedRecordsLost { partition, log_end_offset, .. } => {
-                self.damaged.insert(partition.clone());
+                let is_cut = self.loaded.get(partition) == Some(log_end_offset);
+                self.damaged.insert(partition.clone(), if is_cut { Offset::MAX } else { *log_end_offset });
                 // A log that moves to another directory is loaded within one life: what is found missing then is cut there and then.
-                if self.loaded.get(partition) == Some(log_end_offset)
-                    && let Some(mark) = self.high_watermarks.get_mut(partition)
-                {
+                if is_cut && let Some(mark) = self.high_watermarks.get_mut(partition) {
                     *mark = (*mark).min(*log_end_offset);
                 }
                 return;

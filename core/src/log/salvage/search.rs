@@ -274,6 +274,14 @@ impl Search {
             }
 
             match item {
+                // A read can be longer than a chunk, and a response must not be.
+                Item::Intact(header, _)
+                    if run
+                        .as_ref()
+                        .is_some_and(|run| (run.len() + header.size()) as u64 > self.chunk_bytes) =>
+                {
+                    break 0;
+                }
                 Item::Intact(header, next) if self.accepts(&header, cursor.expected, next) => {
                     run = Some(run.map_or(at, |run| run.start)..at + header.size());
                     self.pass_intact(&mut cursor, &header);
