@@ -77,14 +77,15 @@ pub(crate) fn check_copies(world: &mut World, node: NodeId, partition: &TopicPar
     let is_owed = |it: &&Corruption| !it.is_deleted && it.offsets.start >= start;
     let lost = corruptions().filter(is_owed).find(|it| !survives(it)).map(|it| it.offsets.clone());
 
-    // A leader that has missed a deletion can be left with the only copy of a batch, and that is corrupt.
+    // A leader that has missed a deletion can be left with the only copy of a batch, and that is corrupt. Followers cannot pass
+    // it, so progress is waived. The checks of the partition's records stay in force.
     let leader = truth.logs().filter(|(_, log)| log.leads.is_some()).max_by_key(|(_, log)| log.leads);
     let end = truth.log(node).map_or(0, |log| log.end);
     let blocked = leader.filter(|(_, log)| {
         corruptions().any(|it| it.is_deleted && it.offsets.start >= log.start.max(end) && !survives(it))
     });
     if let Some(leader) = blocked.map(|(leader, _)| leader).filter(|_| lost.is_none()) {
-        world.ledger.damage_logs(leader, core::slice::from_ref(partition));
+        world.ledger.damage_logs(leader, &[]);
     }
 
     if let Some(Range { start, end }) = lost {

@@ -76,7 +76,8 @@ impl Claims<'_> {
                 partitions.for_each(|data| self.add(Key::Quorum, data.current_leader_epoch, Item::Whole));
             }
             // The lookup of a repair reads files, on any replica. It has no session and uses none of these epochs.
-            Request::Fetch(fetch) if fetch.rack_id.starts_with("klamm.repair") => {}
+            Request::Fetch(fetch)
+                if fetch.replica_state.replica_id >= 0 && fetch.rack_id.starts_with("klamm.repair") => {}
             Request::Fetch(fetch) => {
                 if fetch.session_epoch > 0 {
                     let key = Key::FetchSession(self.view.node, fetch.session_id);

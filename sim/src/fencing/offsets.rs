@@ -251,9 +251,9 @@ impl Offsets {
                         .into_iter()
                         .flat_map(|truth| truth.logs())
                         .filter(|(_, log)| log.start < offset);
-                    let behind: Vec<_> = behind.map(|(node, log)| (node, log.leads.is_some())).collect();
+                    let behind: Vec<_> = behind.map(|(node, log)| (node, log.leads)).collect();
                     // A deposed leader can confirm a deletion after its successor was elected.
-                    received.has_missed_deletion = behind.iter().any(|(_, leads)| *leads);
+                    received.has_missed_deletion = behind.iter().any(|(_, epoch)| *epoch > Some(term.epoch));
                     received.behind = behind.into_iter().map(|(node, _)| node).collect();
                 }
             }
