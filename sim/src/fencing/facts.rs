@@ -213,9 +213,13 @@ impl Facts {
             return true;
         }
         let log = view.log(origin.log).filter(|_| term.epoch >= origin.term.epoch);
+        let truth = view.replicas.identified(origin.log).map(|index| &view.replicas.partitions()[index]);
+        let has_lost = truth.is_some_and(|truth| truth.lost_in > origin.term.epoch);
         log.is_some_and(|log| match origin.basis {
             Basis::Memory => false,
             Basis::Batch(batch) => log.entries_from(batch.base).next() == Some(&batch),
+            // A coordinator deletes a prefix once a later snapshot replaces it, and an allowed loss can take that snapshot.
+            Basis::Prefix(..) if has_lost && log.start > 0 => false,
             Basis::Prefix(offset, epoch) => epoch >= 0 && log.epoch_at(offset) == epoch,
         })
     }

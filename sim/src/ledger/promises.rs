@@ -221,8 +221,10 @@ impl Ledger {
     /// A consumer has found a record, which is nowhere else if its producer is idempotent.
     fn found(&mut self, now: Time, partition: PartitionId, id: RecordId, offset: Offset) {
         if let Some(before) = self.repeats(id, offset) {
-            let object = format!("{} offset {offset}", self.partitions[partition].name);
-            let sentence = format!("record {id} was written twice; the first copy is at offset {before}");
+            // A consumer can find the later copy first.
+            let (first, second) = (before.min(offset), before.max(offset));
+            let object = format!("{} offset {second}", self.partitions[partition].name);
+            let sentence = format!("record {id} was written twice; the first copy is at offset {first}");
             let subject = self.partitions[partition].repetition(before, offset);
             self.raise(Violation::new(Check::Dup, now, object, sentence), &subject);
         }

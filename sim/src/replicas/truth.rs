@@ -5,6 +5,7 @@
 //! matching and the committed prefix over the whole log, at the price of looking at each batch of each replica once.
 
 use core::fmt;
+use core::ops::Range;
 
 use klamm_core::config::FlushPolicy;
 use klamm_core::sorted::SortedMap;
@@ -73,6 +74,8 @@ pub(crate) struct Truth {
     pub(crate) terms: Terms,
     /// Every batch that was ever committed and not legally lost since.
     committed: Vec<Entry>,
+    /// Offsets whose batches are not known: after an allowed loss, a leader committed a log that starts above them.
+    gaps: Vec<Range<Offset>>,
     pub(crate) committed_end: Offset,
     /// The highest it ever was: some of that may be lost legally.
     committed_once: Offset,
@@ -108,6 +111,7 @@ impl Truth {
             workload,
             terms,
             committed: Vec::new(),
+            gaps: Vec::new(),
             committed_end: 0,
             committed_once: 0,
             brought_back: None,
@@ -306,6 +310,9 @@ impl Truth {
         log.high_watermark = log.high_watermark.max(end);
         difference?;
         if end > self.committed_end {
+            if log.start > self.committed_end {
+                self.gaps.push(self.committed_end..log.start);
+            }
             let new = log.entries_from(log.compared.max(self.committed_end));
             let new = new.take_while(|entry| entry.end <= end);
             self.committed.extend(new.copied());
@@ -400,6 +407,8 @@ impl Truth {
         let first = self.committed.partition_point(|entry| entry.end <= begin);
         let committed = self.committed[first..].iter().take_while(|entry| entry.end <= end);
         let held = log.entries_from(begin).take_while(|entry| entry.end <= end);
+        let held =
+            held.filter(|entry| !self.gaps.iter().any(|gap| gap.start <= entry.base && entry.end <= gap.end));
         // The last batch stays: a log that ends before has lost more than compaction takes.
         let compacted_end = self.compacted_end.min(log.end);
         let Some((committed, held)) = first_difference(committed, held, compacted_end) else {
@@ -465,12 +474,14 @@ impl Truth {
         let (begins, end) = (log.start, self.committed_end.max(log.start));
         // Its log may reach below what is left of the others.
         self.committed = log.entries_from(begins).take_while(|entry| entry.end <= end).copied().collect();
+        self.gaps.clear();
         self.committed_end = end;
     }
 
     /// What was committed from `offset` on is legally lost.
     pub(crate) fn lose_from(&mut self, offset: Offset) {
         self.committed.retain(|entry| entry.end <= offset);
+        self.gaps.iter_mut().for_each(|gap| gap.end = gap.end.min(offset));
         self.committed_end = self.committed_end.min(offset);
         for (_, log) in self.logs_mut() {
             log.compared = log.compared.min(offset);
@@ -636,6 +647,25 @@ mod tests {
         [compacted(4, 2), entry(8)].into_iter().for_each(|it| truth.log_mut(1).push(it));
         truth.log_mut(1).compared = 0;
         assert_eq!(truth.missing(1).map(|difference| difference.offset), Some(4), "of another epoch");
+    }
+
+    /// Source: seed 630000000330 with damaged disks.
+    #[test]
+    fn only_the_batches_that_no_leader_had_are_not_compared() {
+        for (changed, difference) in [(None, None), (Some(0), Some(0)), (Some(4), None), (Some(6), Some(6))] {
+            let mut truth = truth();
+            truth.commit(0, 10).expect("it is the first");
+            truth.lose_from(2);
+            truth.log_mut(0).forget_before(6);
+            truth.bring_back(0, 10).expect("it has the same batches");
+
+            truth.log_mut(1).truncate(0);
+            for base in [0, 2, 4, 6, 8] {
+                let crc = if changed == Some(base) { 99 } else { entry(base).crc };
+                truth.log_mut(1).push(Entry { crc, ..entry(base) });
+            }
+            assert_eq!(truth.missing(1).map(|difference| difference.offset), difference, "{changed:?}");
+        }
     }
 
     #[test]
