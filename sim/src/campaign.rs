@@ -17,6 +17,7 @@ use crate::hash::Digest;
 use crate::ledger::RecordCounts;
 use crate::run::{Options, Outcome, run};
 use crate::waivers::WaiverCounts;
+use crate::workload::WorkCounts;
 
 use rows::Row;
 
@@ -146,6 +147,11 @@ impl Summary {
         } else if outcome.is_empty() {
             self.empty.insert(outcome.seed);
         }
+    }
+
+    /// What the workload has done and checked in all runs.
+    pub fn work(&self) -> &WorkCounts {
+        &self.waivers.work
     }
 
     /// The commit that did the runs; several are separated by commas.

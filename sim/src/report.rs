@@ -132,7 +132,10 @@ impl Report<'_> {
             ("flaw", self.options.run.bug().unwrap_or("none").to_owned()),
             ("events", format!("{}{}", summary.events, speed(summary.events, ""))),
             ("simulated", format!("{seconds} s{}", speed(seconds, " s"))),
-            ("records", summary.counts.to_string()),
+            match summary.work() {
+                work if work.is_empty() => ("records", summary.counts.to_string()),
+                work => ("work", work.to_string()),
+            },
             ("waivers", self.used_waivers()),
         ];
         if let Some(workload) = &self.options.run.workload {
@@ -162,6 +165,12 @@ impl Report<'_> {
         for failure in self.summary.failures.values() {
             let _ = writeln!(text, "\nseed {}: {}", failure.seed, failure.violation);
             let _ = writeln!(text, "  again: {}", self.replay_line(failure));
+        }
+        if !self.summary.work().is_empty() {
+            text.push_str("\noperations (times)\n");
+        }
+        for (name, count) in &self.summary.work().operations {
+            let _ = writeln!(text, "  {name:<72} {count:>9}");
         }
         text.push_str("\nfaults (strikes)\n");
         for (kind, count) in self.strikes() {
@@ -227,7 +236,8 @@ impl Report<'_> {
         let commit = summary.commit().map_or("null".to_owned(), |commit| quoted(&commit));
         let _ = write!(json, ",\"commit\":{commit},\"records\":{}", summary.counts.json());
         if let Some(workload) = &self.options.run.workload {
-            let _ = write!(json, ",\"workload\":{}", quoted(workload.name()));
+            let _ =
+                write!(json, ",\"workload\":{},\"work\":{}", quoted(workload.name()), summary.work().json());
         }
         let failures = summary.failures.values().map(|failure| {
             format!(

@@ -389,7 +389,7 @@ fn indented(text: &str) -> String {
 
 fn sentence(scenario: &Scenario, outcome: &RunOutcome, compared: &Result<(), String>) -> String {
     let verdict = match &outcome.failure {
-        Some(violation) if violation.check != Check::Script => format!("violation {violation}"),
+        Some(violation) if violation.check != Check::Script => format!("violation {}", violation.code()),
         _ => results::verdict(outcome).to_owned(),
     };
     let expected = match compared {

@@ -168,6 +168,9 @@ struct Replay {
     #[arg(long, value_name = "states|all", num_args = 0..=1, require_equals = true, default_missing_value = "states",
           value_parser = detail, conflicts_with_all = ["at", "but"])]
     trace: Option<Detail>,
+    /// Write an HTML report to this directory
+    #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["at", "but"])]
+    report: Option<PathBuf>,
     #[command(flatten)]
     exports: Exports,
     #[command(flatten)]
@@ -228,10 +231,6 @@ impl HowToRun {
         let workload = self.workload.as_deref();
         if let Some(why) = self.flaw.and_then(|bug| workloads::mismatch(workload, bug)) {
             return Err(invalid(why));
-        }
-        if workload.is_some() && self.machines == Size::Damaged {
-            let why = "workloads do not run on damaged disks, which may lose acknowledged records";
-            return Err(invalid(why.to_owned()).next("use --machines many"));
         }
         let is_for_processes =
             |name: &&String| faults::find(name).is_some_and(|it| faults::TABLE[it].is_for_processes());
@@ -372,9 +371,13 @@ impl Replay {
         options.trace = self.trace;
         let outcome = run(seed, &options);
         print_trace(&outcome, context);
-        self.exports.write(&format!("klamm sim replay {}", self.what), |trace, goes_on| {
-            run(seed, &Options { trace, goes_on, ..options.clone() })
-        })?;
+        let line = format!("klamm sim replay {}", self.what);
+        if let Some(directory) = &self.report {
+            files::save_replay(directory, seed, &options, line.clone())?;
+            say_page(directory);
+        }
+        self.exports
+            .write(&line, |trace, goes_on| run(seed, &Options { trace, goes_on, ..options.clone() }))?;
         print_outcome(&outcome, &options, context);
         if outcome.digest != digest {
             let why =
@@ -497,30 +500,16 @@ fn print_report(report: &Report<'_>, directory: Option<&Path>, context: &Context
         0 => String::new(),
         wall_ms => format!(", in {:.1} s", wall_ms as f64 / 1000.0),
     };
-    print_line(&format!(
-        "{}: {} events, {seconds} simulated seconds{wall}\n{}",
-        report.verdict(),
-        report.summary.events,
-        report.summary.counts,
-    ));
-    print_line(&format!("violations dismissed by waivers: {}", report.used_waivers()));
+    let summary = report.summary;
+    let verdict = match summary.failures.is_empty() && summary.empty.is_empty() {
+        true => format!("no violation in {} runs", summary.runs.len()),
+        false => report.verdict(),
+    };
+    print_line(&format!("{verdict}: {} events, {seconds} simulated seconds{wall}", summary.events));
+    results::print_totals(summary);
     for failure in report.summary.failures.values() {
         print_line(&format!("\nseed {}: {}", failure.seed, failure.violation));
         print_line(&format!("  reproduce: {}", report.replay_line(failure)));
-    }
-    if report.has_failovers() {
-        print_line(
-            "\nfailover time (from the loss of a leader to the first write that its successor acknowledges):",
-        );
-        print_text(&report.failovers());
-    }
-    if let Some(line) = report.settings_without_effect() {
-        print_line(&line);
-    }
-    let never = report.never_reached();
-    if !never.is_empty() {
-        let names: Vec<&str> = never.iter().map(|point| point.slug()).collect();
-        print_line(&format!("never reached: {}", names.join(", ")));
     }
     if let Some(directory) = directory {
         print_line(&format!("report: {}", directory.join("index.html").display()));
@@ -574,6 +563,7 @@ fn print_outcome(outcome: &RunOutcome, options: &Options, context: &Context) {
             "empty": outcome.is_empty(),
             "start_up_events": outcome.start_up.1,
             "records": outcome.counts.json(),
+            "work": outcome.work().json(),
             "commit": crate::COMMIT,
         });
         return print_line(&row.to_string());

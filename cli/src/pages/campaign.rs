@@ -45,20 +45,33 @@ pub(crate) fn page(report: &Report<'_>, extras: &Extras) -> String {
         page: extras.pages.get(&failure.seed).cloned(),
         shrunk: extras.shrunk.get(&failure.seed).map(smaller),
     });
+    let subject = report.options.run.workload.as_ref().map_or(
+        "Simulated brokers under faults".to_owned(),
+        |selection| {
+            format!("The workload {} under faults: {}", selection.name(), selection.workload().description())
+        },
+    );
     let lead = match report.holds() {
-        true => "Simulated brokers under faults. Each run is reproducible from its seed.",
-        false => "The command below each failure reproduces it.",
+        true => format!("{subject}. Each run is reproducible from its seed."),
+        false => "The command below each failure reproduces it.".to_owned(),
     };
+    let operations = summary.work().operations.iter().map(|(name, count)| Point {
+        name: name.clone(),
+        meaning: "An operation of the workload.".to_owned(),
+        count: *count,
+    });
+    // A workload uses only a part of the broker.
+    let is_shown = |point: &Point| point.count > 0 || summary.work().is_empty();
     let page = Campaign {
         title: capitalised(&report.verdict()),
         holds: report.holds(),
-        lead: lead.to_owned(),
+        lead,
         facts: report.figures().into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
         again: vec![Again { purpose: "Repeat the campaign".to_owned(), line: report.campaign_line() }],
         failures: failures.collect(),
         failovers: report.failover_table(),
         faults: report.options.run.fault_kinds().map(fault).collect(),
-        points: coverage::Point::ALL.iter().map(point).collect(),
+        points: operations.chain(coverage::Point::ALL.iter().map(point).filter(is_shown)).collect(),
         events: summary.rows.values().map(|row| row.events).collect(),
     };
     page.page_with_warning(summary.counts.has_loss().then_some("No violation, but data was lost"))

@@ -45,7 +45,10 @@ pub(crate) fn page(subject: Subject, outcome: &Outcome) -> String {
         true => Some("No violation, but data was lost".to_owned()),
         false => outcome.is_empty().then(|| "Nothing was checked".to_owned()),
     };
-    explanation.results = results(&outcome.counts);
+    explanation.results = match outcome.work() {
+        work if work.is_empty() => results(&outcome.counts),
+        work => vec![("Workload".to_owned(), work.to_string())],
+    };
     explanation.title = explained.title.to_owned();
     explanation.chain = explained.steps;
     let losses =

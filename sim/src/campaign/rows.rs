@@ -22,6 +22,7 @@ use crate::run::{Options, Outcome};
 use crate::settings::EffectiveSettings;
 use crate::swarm::Size;
 use crate::waivers::WaiverCounts;
+use crate::workload::WorkCounts;
 
 /// What a campaign keeps of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,6 +120,9 @@ impl Row {
             simulated.0, records.0, records.1
         );
         let _ = write!(line, ",\"records\":{},\"waivers\":{}", self.counts.json(), self.waivers.json());
+        if !self.waivers.work.is_empty() {
+            let _ = write!(line, ",\"work\":{}", self.waivers.work.json());
+        }
         if let Some(Violation { check, object, sentence, time }) = &self.failure {
             let (object, sentence) = (quoted(object), quoted(sentence));
             let _ = write!(
@@ -173,6 +177,8 @@ impl Row {
             }
             counts => RecordCounts::from_json(counts)?,
         };
+        let mut waivers = WaiverCounts::from_json(&value["waivers"])?;
+        waivers.work = WorkCounts::from_json(&value["work"])?;
         Some(Self {
             seed: number("seed")?,
             digest: Digest::parse(value["digest"].as_str()?)?,
@@ -180,7 +186,7 @@ impl Row {
             simulated: Time(number("simulated_ns")?),
             records,
             counts,
-            waivers: WaiverCounts::from_json(&value["waivers"])?,
+            waivers,
             failure: match &value["failure"] {
                 Value::Null => None,
                 failure => Some(violation(failure)?),

@@ -20,7 +20,7 @@ use crate::settings::EffectiveSettings;
 use crate::swarm::{Cuts, Plan, SWARM, Size};
 use crate::trace::{Detail, Trace};
 use crate::waivers::WaiverCounts;
-use crate::workload::{self, Selection};
+use crate::workload::{self, Selection, WorkCounts};
 use crate::world::World;
 
 /// How a run is done.
@@ -196,6 +196,11 @@ impl Outcome {
         self.start_up.1 > 0 && self.decisions.iter().all(|fault| fault.time >= self.start_up.0)
     }
 
+    /// What the workload has done and checked.
+    pub fn work(&self) -> &WorkCounts {
+        &self.waivers.work
+    }
+
     /// The number of events after the cluster had started.
     pub fn events_after_start_up(&self) -> u64 {
         self.events - self.start_up.1
@@ -204,7 +209,7 @@ impl Outcome {
     /// Whether nothing was committed, read or compared: such a run has kept no promise.
     pub fn is_empty(&self) -> bool {
         // Files of earlier versions do not say what was read.
-        self.records.0 == 0 && !self.coverage.is_proof()
+        self.records.0 == 0 && !self.coverage.is_proof() && self.work().compared() == 0
     }
 }
 

@@ -209,6 +209,21 @@ pub(super) const ELASTIC: Focus = Focus {
     ..HOSTING
 };
 
+/// A cluster that hosts a workload while the copies on one machine are damaged. No seed draws it.
+pub(super) const DAMAGED_HOSTING: Focus = Focus {
+    clusters: &[THREE, THREE_AND_CONTROLLER],
+    damage: Mix::OneCopy,
+    config: |random, config| {
+        (HOSTING.config)(random, config);
+        config.default_replication_factor = 3;
+    },
+    ..HOSTING
+};
+
+/// The same for a workload which adds or removes nodes.
+pub(super) const DAMAGED_ELASTIC: Focus =
+    Focus { damage: Mix::OneCopy, config: DAMAGED_HOSTING.config, ..ELASTIC };
+
 const DAMAGED_REPLICA: Focus = Focus {
     name: "a damaged disk",
     weights: (0, 9),

@@ -1,12 +1,15 @@
 //! The plan of a cluster that hosts a workload. It is calmer than others, so that the workload makes progress during the faults.
 
+use klamm_core::config::{Config, Listener, MechanismConfig, SecurityProtocol};
 use klamm_core::flaw::Flaw;
-use klamm_wire::Str;
+use klamm_core::security::sasl::{Credentials, Mechanism};
+use klamm_wire::{Secret, Str};
 
 use super::{CALM, Cuts, Plan, Size, focus};
 use crate::clients::admin::NewTopic;
-use crate::faults::TABLE;
+use crate::faults::{Mix, TABLE};
 use crate::random::Stream;
+use crate::world::address::{BROKER_LISTENER, GUEST_LISTENER};
 
 /// Groups need some seconds to form, and sessions to expire.
 const CHAOS_MS_MIN: u64 = 5_000;
@@ -15,9 +18,19 @@ const SMALL_CHAOS_MS_MAX: u64 = 7_000;
 const OWN_CLIENTS_MAX: usize = 8;
 /// The largest single record of a service fits: a SQL command, or a connector's status with its trace.
 const SEGMENT_BYTES_MIN: i32 = 4 << 10;
+/// The share of clusters that require SASL, of those that may, in parts per million.
+const SASL_CHANCE: u32 = 300_000;
+const USER: &str = "service";
+
+/// The credentials of a workload's processes, if their cluster requires any.
+pub(crate) fn hosted_credentials(config: &Config) -> Option<Credentials> {
+    let mechanism = Mechanism::Plain;
+    let password = config.sasl.listeners.get(GUEST_LISTENER)?.get(&mechanism)?.passwords.get(USER)?.clone();
+    Some(Credentials { mechanism, username: USER.into(), password, by_token: false })
+}
 
 impl Plan {
-    /// Draws such a cluster. A small one has no clients of its own, and a damaged one is not damaged.
+    /// Draws such a cluster. A small one has no clients of its own.
     pub(crate) fn draw_hosting(
         seed: u64,
         flaw: Option<Flaw>,
@@ -27,7 +40,7 @@ impl Plan {
     ) -> Self {
         let random = &mut Stream::new(seed, "hosting");
         cuts.calm.extend((0..CALM.len()).filter(|_| random.chance(600_000)));
-        cuts.start_up_faults |= random.chance(800_000);
+        cuts.start_up_faults |= random.chance(800_000) || size == Size::Damaged;
         cuts.lasts_ms = cuts.lasts_ms.max(Some(CHAOS_MS_MIN));
         if size == Size::Small {
             let most = cuts.lasts_ms.unwrap_or(0).max(SMALL_CHAOS_MS_MAX);
@@ -35,13 +48,18 @@ impl Plan {
             cuts.calm.extend(0..CALM.len());
             cuts.clients.extend(1..OWN_CLIENTS_MAX);
         }
+        let focus = match (is_elastic, size) {
+            (false, Size::Damaged) => &focus::DAMAGED_HOSTING,
+            (true, Size::Damaged) => &focus::DAMAGED_ELASTIC,
+            (false, _) => &focus::HOSTING,
+            (true, _) => &focus::ELASTIC,
+        };
         let size = match size {
             _ if is_elastic => Size::Many,
             Size::Small => Size::Any,
             Size::Damaged => Size::Many,
             size => size,
         };
-        let focus = if is_elastic { &focus::ELASTIC } else { &focus::HOSTING };
         let mut plan = Self::draw_focused(seed, flaw, size, &cuts, Some(focus));
         for topic in plan.machines.iter_mut().map(|machine| &mut machine.config.topic) {
             // A producer splits a batch above `max.message.bytes`, but fails one that only exceeds the segment.
@@ -50,9 +68,29 @@ impl Plan {
         }
         let share = *random.pick(&[100_000, 300_000, 600_000]);
         let is_kept: Vec<bool> = TABLE.iter().map(|_| random.chance(share)).collect();
-        plan.faults.retain(|(index, _)| is_kept[*index]);
+        plan.faults.retain(|(index, _)| is_kept[*index] || TABLE[*index].mix == Mix::OneCopy);
         plan.faults.iter_mut().for_each(|(_, gap_ms)| *gap_ms *= 2);
         plan
+    }
+
+    /// Draws whether the workload's processes must authenticate. Their sessions are so short that most connections renew them.
+    pub(crate) fn maybe_require_sasl(&mut self) {
+        let random = &mut Stream::new(self.seed, "hosted SASL");
+        if !random.chance(SASL_CHANCE) {
+            return;
+        }
+
+        let plain = MechanismConfig {
+            passwords: [(USER.into(), Secret::from("service-secret"))].into(),
+            max_reauth_ms: random.scaled(2_000, 20_000).cast_signed(),
+            ..MechanismConfig::default()
+        };
+        for config in self.machines.iter_mut().map(|machine| &mut machine.config) {
+            let own = config.listeners.iter().find(|listener| *listener.name == *BROKER_LISTENER).cloned();
+            config.listeners.extend(own.map(|own| Listener { name: GUEST_LISTENER.into(), ..own }));
+            config.secured_listeners.insert(GUEST_LISTENER.into(), SecurityProtocol::SaslPlaintext);
+            config.sasl.listeners.insert(GUEST_LISTENER.into(), [(Mechanism::Plain, plain.clone())].into());
+        }
     }
 
     /// Adds a topic of the workload, which is created before the cluster's own.

@@ -44,6 +44,7 @@ pub use crate::faults::SWARM;
 pub use calm::CALM;
 pub(crate) use calm::find as calm;
 use focus::{ClientKind, Focus};
+pub(crate) use hosting::hosted_credentials;
 use workload::Workload;
 
 /// In so many of a million clusters whose voters are configured, they come to stand in the log while the chaos lasts.

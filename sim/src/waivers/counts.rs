@@ -4,26 +4,30 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::workload::WorkCounts;
+
 /// Dismissed violations by the name of their waiver. Merging is addition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct WaiverCounts(BTreeMap<String, u64>);
+pub struct WaiverCounts {
+    dismissed: BTreeMap<String, u64>,
+    /// Kept here because outcomes, rows and summaries all have this type, and as released structs cannot get a new field.
+    pub(crate) work: WorkCounts,
+}
 
 impl WaiverCounts {
     /// How many violations the waiver of that name has dismissed.
     pub fn count(&self, name: &str) -> u64 {
-        self.0.get(name).copied().unwrap_or(0)
+        self.dismissed.get(name).copied().unwrap_or(0)
     }
 
     pub(super) fn add(&mut self, name: &str, more: u64) {
-        match self.0.get_mut(name) {
-            Some(count) => *count = count.saturating_add(more),
-            None => drop(self.0.insert(name.to_owned(), more)),
-        }
+        add(&mut self.dismissed, name, more);
     }
 
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Self) {
-        other.0.iter().for_each(|(name, count)| self.add(name, *count));
+        other.iter().for_each(|(name, count)| self.add(name, count));
+        self.work.merge(&other.work);
     }
 
     /// The same counts, with a zero for each of the simulator's waivers that was never used.
@@ -36,7 +40,7 @@ impl WaiverCounts {
 
     /// Names and counts, sorted by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.0.iter().map(|(name, count)| (name.as_str(), *count))
+        self.dismissed.iter().map(|(name, count)| (name.as_str(), *count))
     }
 
     /// The counts as a JSON object.
@@ -46,10 +50,22 @@ impl WaiverCounts {
 
     /// Reads what [`Self::json`] wrote. Files of earlier versions have no counts.
     pub(crate) fn from_json(value: &Value) -> Option<Self> {
-        if value.is_null() {
-            return Some(Self::default());
-        }
-        let counts = value.as_object()?.iter().map(|(name, count)| Some((name.clone(), count.as_u64()?)));
-        counts.collect::<Option<_>>().map(Self)
+        Some(Self { dismissed: read(value)?, work: WorkCounts::default() })
     }
+}
+
+/// Adds to a count. It allocates only for a new name.
+pub(crate) fn add(counts: &mut BTreeMap<String, u64>, name: &str, more: u64) {
+    match counts.get_mut(name) {
+        Some(count) => *count = count.saturating_add(more),
+        None => drop(counts.insert(name.to_owned(), more)),
+    }
+}
+
+/// Reads an object of counts. One that is absent is empty.
+pub(crate) fn read(value: &Value) -> Option<BTreeMap<String, u64>> {
+    if value.is_null() {
+        return Some(BTreeMap::new());
+    }
+    value.as_object()?.iter().map(|(name, count)| Some((name.clone(), count.as_u64()?))).collect()
 }

@@ -118,6 +118,10 @@ impl Ledger {
         }
     }
 
+    pub(crate) fn waived_mut(&mut self) -> &mut WaiverCounts {
+        self.grants.counts.get_mut()
+    }
+
     /// How many violations each waiver has dismissed.
     pub fn waived(&self) -> WaiverCounts {
         self.grants.counts.borrow().clone()

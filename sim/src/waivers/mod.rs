@@ -40,7 +40,7 @@
 //!
 //! Test each waiver with one case inside its boundary and one just outside.
 
-mod counts;
+pub(crate) mod counts;
 mod damage;
 mod fencing;
 mod grants;

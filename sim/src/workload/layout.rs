@@ -14,18 +14,28 @@ pub struct Cluster {
     pub topics: Vec<Topic>,
     /// See [`Self::elastic`].
     pub is_elastic: bool,
+    /// See [`Self::sometimes_with_sasl`].
+    pub may_require_sasl: bool,
 }
 
 impl Cluster {
     /// A cluster without topics.
     pub fn new(name: impl Into<Str>) -> Self {
-        Self { name: name.into(), topics: Vec::new(), is_elastic: false }
+        Self { name: name.into(), topics: Vec::new(), is_elastic: false, may_require_sasl: false }
     }
 
     /// Gives it four or five machines, and a dynamic quorum if it has several controllers, so that nodes can be added and removed.
     #[must_use]
     pub fn elastic(mut self) -> Self {
         self.is_elastic = true;
+        self
+    }
+
+    /// In some runs, clients must authenticate, and do so again every few seconds. The credentials are in
+    /// [`Stage::client_config`](super::Stage::client_config).
+    #[must_use]
+    pub fn sometimes_with_sasl(mut self) -> Self {
+        self.may_require_sasl = true;
         self
     }
 

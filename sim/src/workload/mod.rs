@@ -11,8 +11,9 @@
 //! | audit | Each cluster is audited as in any other run. |
 //!
 //! The clusters of a workload never have a legal reason to lose an acknowledged record: they sync before they acknowledge, and
-//! no fault damages their disks.
+//! faults damage at most one of three copies.
 
+mod counts;
 mod layout;
 pub(crate) mod play;
 mod stage;
@@ -23,11 +24,15 @@ use std::sync::{Arc, PoisonError, RwLock};
 use klamm_core::config::Config;
 
 pub use crate::faults::processes::{Injection, ProcessFault};
+pub use counts::WorkCounts;
 pub use layout::{Cluster, Draw, Topic};
 pub use stage::{Activity, CheckCode, Endpoint, Input, Stage};
 
 use crate::checkers::Violation;
 use crate::random::Stream;
+
+/// The check that fails if a workload which counts its comparisons has made none: see [`Stage::require_comparisons`].
+const EMPTY: CheckCode = CheckCode::new("EMPTY", "the checks of the workload have compared nothing");
 
 /// A kind of run. All methods are deterministic.
 pub trait Workload: Send + Sync {
@@ -174,7 +179,12 @@ pub fn registered() -> Vec<Arc<dyn Workload>> {
 /// What the check of a violation means, also if it belongs to a registered workload.
 pub fn meaning(violation: &Violation) -> &'static str {
     let of = |workload: &Arc<dyn Workload>| {
-        workload.checks().iter().find(|check| check.code == violation.code()).map(|check| check.meaning)
+        workload
+            .checks()
+            .iter()
+            .chain([&EMPTY])
+            .find(|check| check.code == violation.code())
+            .map(|check| check.meaning)
     };
     let own = violation.is_of_workload().then(|| registered().iter().find_map(of));
     own.flatten().unwrap_or(violation.check.meaning())

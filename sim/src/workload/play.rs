@@ -2,13 +2,13 @@
 
 use core::fmt::Write as _;
 
-use super::{Activity, Cluster, Draw, Input, Selection, Stage};
+use super::{Activity, Cluster, Draw, EMPTY, Input, Selection, Stage};
 use crate::checkers::{Check, Violation};
 use crate::clock::Time;
 use crate::random::Stream;
 use crate::run::phases::{self, EVENTS_MAX};
 use crate::run::{Options, world_for};
-use crate::swarm::{Cuts, Plan};
+use crate::swarm::{Cuts, Plan, Size};
 use crate::world::World;
 
 /// The turns of each further cluster's faults are counted from a multiple of this, so that shrinking can name them.
@@ -40,6 +40,9 @@ pub(crate) fn plans(seed: u64, options: &Options, selection: &Selection) -> Vec<
             seed = Stream::numbered(seed, "further cluster", number.into()).bits();
         }
         let mut plan = Plan::draw_hosting(seed, options.flaw, options.size, cuts, cluster.is_elastic);
+        if cluster.may_require_sasl && options.size != Size::Small {
+            plan.maybe_require_sasl();
+        }
         for topic in &cluster.topics {
             plan.add_topic(topic.name.clone(), topic.partitions, topic.configs.clone());
         }
@@ -121,6 +124,9 @@ fn run_activity(stage: &mut Stage, activity: &mut dyn Activity) -> Result<(), Fa
     }
     verdict(stage)?;
     activity.finish(stage);
+    if stage.requires_comparisons && stage.work().compared() == 0 {
+        stage.violate(EMPTY, "workload", "the run has ended, and no check has compared anything");
+    }
     verdict(stage)
 }
 

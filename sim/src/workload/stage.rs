@@ -15,6 +15,7 @@ use klamm_wire::batch::{BatchView, Batches};
 use klamm_wire::frame::RequestHeader;
 use klamm_wire::messages::Request;
 
+use super::WorkCounts;
 use super::layout::{Cluster, Draw};
 use crate::checkers::{Check, Violation};
 use crate::clients::machine::cluster_config;
@@ -26,7 +27,9 @@ use crate::network::{ClientId, Host, Link, Links, Network, NodeId, Trouble};
 use crate::queue::Queue;
 use crate::random::Stream;
 use crate::replicas::Truth;
+use crate::swarm::hosted_credentials;
 use crate::trace::Detail;
+use crate::waivers::{Subject, Waiver, counts};
 use crate::world::address::resolve;
 use crate::world::{Machine, World};
 
@@ -125,6 +128,7 @@ pub struct Stage {
     bug: Option<&'static str>,
     faults_end: Time,
     pub(super) is_healed: bool,
+    pub(super) requires_comparisons: bool,
 }
 
 impl Stage {
@@ -147,6 +151,7 @@ impl Stage {
             bug,
             faults_end,
             is_healed: false,
+            requires_comparisons: false,
         }
     }
 
@@ -223,7 +228,11 @@ impl Stage {
         let machines = &self.worlds[cluster].machines;
         let brokers: Vec<NodeId> =
             (0..machines.len()).filter(|it| machines[*it].config.roles.broker).collect();
-        cluster_config(client_id, &brokers, machines[0].config.flaw, random)
+        let config = &machines[0].config;
+        ClusterConfig {
+            credentials: hosted_credentials(config),
+            ..cluster_config(client_id, &brokers, config.flaw, random)
+        }
     }
 
     /// The network of the first cluster, for its latency and current slowdown.
@@ -254,7 +263,11 @@ impl Stage {
         let Some((node, ListenerKind::Broker)) = resolve(host, port) else { return false };
         let exists = node < world.machines.len();
         if exists {
-            world.perform_for(self.endpoints[endpoint][cluster], ClientEffect::Connect(link, node));
+            let effect = match hosted_credentials(&world.machines[node].config) {
+                Some(_) => ClientEffect::ConnectGuest(link, node),
+                None => ClientEffect::Connect(link, node),
+            };
+            world.perform_for(self.endpoints[endpoint][cluster], effect);
         }
         exists
     }
@@ -339,6 +352,33 @@ impl Stage {
         self.fail(Check::Own, format!("[{}] {object}", check.code), sentence);
     }
 
+    /// Whether a waiver dismisses a violation that a checker has found: it does if its cause has touched the data in question.
+    /// Reports count the dismissals.
+    #[must_use]
+    pub fn waives(&self, waiver: &'static Waiver, has_cause: bool) -> bool {
+        let subject = Subject::default().granted_if(has_cause, waiver);
+        self.worlds[0].ledger.waive(Check::Own, self.now(), &subject).is_some()
+    }
+
+    /// Counts operations of one kind for the report. A count of 0 declares the kind, so that it is reported if it is never performed.
+    pub fn count(&mut self, operation: &str, count: usize) {
+        counts::add(&mut self.work().operations, operation, count as u64);
+    }
+
+    /// Counts values that a check has compared with what they must be.
+    pub fn compared(&mut self, check: CheckCode, count: usize) {
+        counts::add(&mut self.work().comparisons, check.code, count as u64);
+    }
+
+    /// Makes the run fail if [`Self::compared`] has counted nothing by its end.
+    pub fn require_comparisons(&mut self) {
+        self.requires_comparisons = true;
+    }
+
+    pub(super) fn work(&mut self) -> &mut WorkCounts {
+        &mut self.worlds[0].ledger.waived_mut().work
+    }
+
     /// Ends the run with a violation of one of the simulator's own checks.
     pub fn fail(&mut self, check: Check, object: impl Into<String>, sentence: impl Into<String>) {
         let now = self.now();
@@ -361,6 +401,10 @@ impl Stage {
         let end = truth.committed_end;
         let complete =
             truth.logs().filter(|(_, log)| log.opened && log.written_end >= end && !log.is_replaced);
+        // Files are damaged while their node is down, and the model learns what is left when it has loaded them.
+        let world = &self.worlds[cluster];
+        let complete = complete
+            .filter(|(node, _)| world.faults.victim != Some(*node) || world.machines[*node].is_ready());
         let (node, log) = complete.max_by_key(|(_, log)| (log.compared.min(end), log.leads))?;
         let disk = &self.worlds[cluster].machines[node].disk;
         let mut segments = disk.segments_by_base(log.dir, &partition.to_string());

@@ -74,11 +74,12 @@ impl World {
         }
     }
 
-    /// Takes over the digest, faults, coverage and trace of another cluster.
+    /// Takes over the digest, faults, counts and trace of another cluster.
     pub(crate) fn absorb(&mut self, mut other: Self, cluster: &str) {
         self.hash.feed(&other.digest());
         self.events += other.events;
         self.ledger.coverage.merge(&other.ledger.coverage);
+        self.ledger.waived_mut().merge(&other.ledger.waived());
         for mut decision in other.faults.decisions {
             if !TABLE[decision.fault].is_for_processes() {
                 decision.text = format!("in cluster {cluster}, {}", decision.text);

@@ -51,6 +51,17 @@ pub(super) fn save_run(directory: &Path, name: &str, seed: u64, options: &Option
     save(&file("trace"), &trace_text(&outcome))
 }
 
+/// The page of a run that was replayed.
+pub(super) fn save_replay(directory: &Path, seed: u64, options: &Options, line: String) -> Outcome {
+    make_report_directory(directory)?;
+    let subject = Subject {
+        name: format!("Replay of seed {seed}"),
+        again: vec![Again { purpose: "Repeat the run".to_owned(), line }],
+        ..Subject::default()
+    };
+    save_page(directory, "index", seed, options, subject)
+}
+
 /// The page of the smallest run that fails like another one.
 pub(super) fn save_shrunk(directory: &Path, name: &str, shrunk: &Shrunk) -> Outcome {
     let line = format!("klamm sim replay {}", token(shrunk));

@@ -1,5 +1,6 @@
 //! The result of one run in the terminal: its verdict, its record counts, its explanation and its trace.
 
+use klamm_sim::campaign::Summary;
 use klamm_sim::checkers::Check;
 use klamm_sim::run::Outcome;
 
@@ -24,9 +25,41 @@ pub(in crate::commands) fn verdict(outcome: &Outcome) -> &'static str {
 
 /// The numbers that follow every verdict.
 pub(in crate::commands) fn figures(outcome: &Outcome) -> String {
-    let Outcome { counts, events, simulated, digest, .. } = outcome;
+    let Outcome { events, simulated, digest, .. } = outcome;
+    let counts = counts(outcome);
     let start_up = outcome.start_up.1;
     format!("{counts}; {events} events ({start_up} in start-up), {simulated} simulated, digest {digest}")
+}
+
+/// The operations and comparisons of a workload, or else the records of the simulator's own clients.
+pub(super) fn counts(outcome: &Outcome) -> String {
+    if outcome.work().is_empty() { outcome.counts.to_string() } else { outcome.work().to_string() }
+}
+
+/// Prints what a campaign has done and checked. The report has the details.
+pub(super) fn print_totals(summary: &Summary) {
+    let (work, records) = (summary.work(), summary.counts);
+    if work.is_empty() {
+        let (sent, acknowledged, lost) = (records.sent, records.acknowledged, records.lost_in_violation());
+        print_line(&format!(
+            "{sent} records sent, {acknowledged} acknowledged, {lost} lost in violation of a guarantee"
+        ));
+    } else {
+        print_line(&work.to_string());
+    }
+
+    let never: Vec<&str> = work.never_performed().collect();
+    if !never.is_empty() {
+        print_line(&format!("never performed: {}", never.join(", ")));
+    }
+
+    let allowed = records.lost_allowed + records.lost_in_audit_allowed;
+    if allowed + records.uncounted_runs > 0 {
+        print_line(&format!(
+            "allowed data loss: {allowed} records, with weaker settings or damaged disks; runs with damage to every copy: {}",
+            records.uncounted_runs
+        ));
+    }
 }
 
 /// Whether the run is worth repeating to explain it.

@@ -108,6 +108,6 @@ pub(super) fn print_shrunk(shrunk: &Shrunk, seconds: f64, context: &Context) {
         before.1,
         outcome.decisions.len(),
     ));
-    print_line(&format!("  {failure}\n  {}", outcome.counts));
+    print_line(&format!("  {failure}\n  {}", super::results::counts(outcome)));
     print_line(&format!("  reproduce: klamm sim replay {token}"));
 }
