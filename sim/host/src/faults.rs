@@ -33,6 +33,7 @@ impl Host {
                 running.paused_until = Some(until);
                 self.set_timer(stage, until, Timer::Resume(process));
             }
+            ProcessFault::AimedCrash | ProcessFault::AimedPause => running.aim = Some(injection),
             ProcessFault::ClockJump(by_ms) => slot.clock.jump(by_ms),
             ProcessFault::Calls => slot.calls_fail_until = until,
             ProcessFault::Http => {

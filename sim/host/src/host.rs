@@ -50,6 +50,7 @@ pub fn host(stage: &mut Stage, processes: Vec<Process>, checker: impl Checker) -
             running: None,
             is_finished: false,
             has_http: process.listens,
+            steps: BTreeMap::new(),
             isolated_until: Time::default(),
             http_fails_until: Time::default(),
             calls_fail_until: Time::default(),
@@ -200,6 +201,7 @@ impl Host {
     }
 
     pub(crate) fn perform_all(&mut self, stage: &mut Stage, at: TaskRef, effects: Vec<Effect<Call>>) {
+        self.on_steps(stage, at.process, &effects);
         let slot = &mut self.slots[at.process];
         let dies =
             slot.running.as_ref().is_some_and(|running| running.crash.is_some()) && !effects.is_empty();

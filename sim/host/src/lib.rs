@@ -24,6 +24,7 @@ mod session;
 mod simulation;
 mod source;
 mod state;
+mod steps;
 
 pub use klamm_sim::clock::Time;
 pub use klamm_sim::swarm::Size;

@@ -12,7 +12,7 @@ use klamm_sim::clock::{Clock, Time};
 use klamm_sim::network::{Link, Network, PacketToken};
 use klamm_sim::panics;
 use klamm_sim::random::Stream;
-use klamm_sim::workload::Stage;
+use klamm_sim::workload::{Injection, Stage};
 use klamm_wire::messages::Request;
 
 use crate::checker::{ASSERTION, Checker, Observation, Origin};
@@ -42,6 +42,8 @@ pub(crate) struct Slot {
     /// It has halted by itself, and is not restarted.
     pub(crate) is_finished: bool,
     pub(crate) has_http: bool,
+    /// How often it has taken each kind of step.
+    pub(crate) steps: BTreeMap<&'static str, u64>,
     pub(crate) isolated_until: Time,
     pub(crate) http_fails_until: Time,
     pub(crate) calls_fail_until: Time,
@@ -58,6 +60,8 @@ pub(crate) struct Running {
     pub(crate) shutdown: Option<Shutdown>,
     /// The process dies during its next effects.
     pub(crate) crash: Option<Crash>,
+    /// A fault that waits for one of its steps.
+    pub(crate) aim: Option<Injection>,
     pub(crate) failure: Option<Halt>,
 }
 

@@ -3,6 +3,7 @@
 //! Every fault has a random stream of its own, so that switching one off does not move the others. A fault
 //! strikes, may last for a while, and is eased; when the chaos ends, everything is eased.
 
+pub(crate) mod aimed;
 mod bridge;
 mod clock_jump;
 mod corrupt_batches;
@@ -216,6 +217,9 @@ pub const TABLE: &[FaultKind] = &[
     processes::HTTP,
     processes::CALLS,
     corrupt_batches::KIND,
+    aimed::KIND,
+    processes::AIMED_CRASH,
+    processes::AIMED_PAUSE,
 ];
 
 /// The fault of that name.
@@ -277,6 +281,8 @@ pub struct Faults {
     /// The faults that the seed draws are skipped until the cluster has started.
     pub(crate) spares_start_up: bool,
     pub(crate) processes: processes::Processes,
+    /// Crashes that wait for their windows.
+    aims: Vec<aimed::Aim>,
     pub(crate) rolling: Option<Rolling>,
     /// What becomes of the next requests between nodes.
     delays: SortedMap<Purpose, late_message::Delay>,

@@ -31,6 +31,10 @@ pub enum ProcessFault {
     Http,
     /// Its calls fail, some of them after they have taken effect.
     Calls,
+    /// It is killed at one of its next steps. A step that it takes rarely is as likely as a frequent one.
+    AimedCrash,
+    /// It is paused at such a step.
+    AimedPause,
 }
 
 /// One fault to apply.
@@ -99,6 +103,12 @@ pub(super) const HTTP: FaultKind =
     kind("http-fault", 'N', 600_000, |world, random| inject(world, random, ProcessFault::Http));
 pub(super) const CALLS: FaultKind =
     kind("call-failure", 'N', 600_000, |world, random| inject(world, random, ProcessFault::Calls));
+pub(super) const AIMED_CRASH: FaultKind = kind("process-aimed-crash", 'C', 400_000, |world, random| {
+    inject(world, random, ProcessFault::AimedCrash)
+});
+pub(super) const AIMED_PAUSE: FaultKind = kind("process-aimed-pause", 'Z', 400_000, |world, random| {
+    inject(world, random, ProcessFault::AimedPause)
+});
 
 fn inject(world: &mut World, random: &mut Stream, fault: ProcessFault) -> Option<Blow> {
     // Always the same draws, so that a turn that is left out does not change the later ones.
@@ -117,6 +127,9 @@ fn inject(world: &mut World, random: &mut Stream, fault: ProcessFault) -> Option
         ProcessFault::ClockJump(by_ms) => Blow::once(format!("{name} by {by_ms} ms")),
         ProcessFault::Partition(trouble) => {
             Blow::lasting(format!("{name}: {} for {lasts_ms} ms", plain(&trouble)), lasts_ms)
+        }
+        ProcessFault::AimedCrash | ProcessFault::AimedPause => {
+            Blow::once(format!("{name} at one of its next steps, for {lasts_ms} ms"))
         }
         _ => Blow::lasting(format!("{name} for {lasts_ms} ms"), lasts_ms),
     };

@@ -305,7 +305,10 @@ impl World {
         self.events += 1;
         self.ledger.expiry.now = self.queue.now();
         match event {
-            Event::Disk(node, token) => self.on_disk(node, token),
+            Event::Disk(node, token) => {
+                self.on_disk(node, token);
+                crate::faults::aimed::on_disk_step(self, node);
+            }
             Event::Packet(token) => self.on_packet(token),
             Event::Wake(node, life) => self.on_wake(node, life),
             Event::Drain(node, life) => self.on_drain(node, life),
