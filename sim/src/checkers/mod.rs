@@ -10,6 +10,7 @@ pub(crate) mod cleaning;
 pub mod commits;
 pub mod consumers;
 pub(crate) mod copies;
+pub(crate) mod derived;
 pub mod duplicates;
 pub(crate) mod figures;
 pub mod groups;

@@ -90,6 +90,11 @@ impl Disk {
         self.tree.files_in(dir, log, suffix).map(File::durable_bytes).collect()
     }
 
+    /// The content of one file of a log.
+    pub(crate) fn content(&self, dir: DirIndex, log: &str, file: &str) -> Option<&[u8]> {
+        self.tree.content(&Path::new(dir, format!("{log}/{file}")))
+    }
+
     /// The contents of a log directory's journal.
     pub(crate) fn journal_files(&self, dir: DirIndex) -> impl Iterator<Item = &[u8]> {
         klamm_core::journal::FILES.iter().filter_map(move |name| self.tree.content(&Path::new(dir, *name)))

@@ -6,8 +6,8 @@ use klamm_core::types::TopicIdPartition;
 
 use super::{damage, liveness};
 use crate::checkers::copies::{self, Copy};
-use crate::checkers::figures;
 use crate::checkers::{Check, Violation, check_all};
+use crate::checkers::{derived, figures};
 use crate::clients::auditor::{Audit, Auditor};
 use crate::clock::Time;
 use crate::coverage::Point;
@@ -244,7 +244,12 @@ fn survey(world: &mut World, audit: &Audit) -> Result<(), Violation> {
 /// Reads everything back, and holds it against what was promised.
 fn read_back(world: &mut World, name: (u64, u64), brokers: &[NodeId]) -> Result<Audit, Violation> {
     let audit = audit(world, name, brokers)?;
-    judge(world, &audit).map(|()| audit)
+    judge(world, &audit)?;
+    // Scenarios name the check that must fail, so only drawn runs have this one.
+    if world.fencing.is_some() {
+        derived::check(world);
+    }
+    world.violation().cloned().map_or(Ok(audit), Err)
 }
 
 /// Reads everything back through the protocol.

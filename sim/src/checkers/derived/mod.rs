@@ -1,0 +1,110 @@
+//! DIV: what a replica derives from its log equals a recomputation from the batches.
+//!
+//! A wrong index, producer snapshot or epoch checkpoint harms a client only after a second rare event, so the files are compared
+//! directly. Replicas with the same batches then also agree with each other. The formats are parsed here, without the broker's code.
+
+mod indexes;
+mod producers;
+#[cfg(test)]
+mod tests;
+
+use bytes::Bytes;
+use klamm_core::types::{Offset, TopicPartition};
+use klamm_wire::batch::{BatchView, Batches};
+
+use super::Check;
+use crate::network::NodeId;
+use crate::world::World;
+
+/// A segment's batches, and its other files. A file that does not exist is empty.
+#[derive(Clone, Debug)]
+struct Segment {
+    base: Offset,
+    batches: Vec<BatchView>,
+    offset_index: Vec<u8>,
+    time_index: Vec<u8>,
+    aborted_index: Vec<u8>,
+    /// The producers at its base offset.
+    snapshot: Vec<u8>,
+}
+
+/// The files of one replica.
+#[derive(Clone, Debug)]
+struct Files {
+    start: Offset,
+    segments: Vec<Segment>,
+    epochs: String,
+}
+
+impl Files {
+    /// `None` while the node is changing them.
+    fn read(world: &World, node: NodeId, partition: &TopicPartition) -> Option<Self> {
+        let (disk, name) = (&world.machines[node].disk, partition.to_string());
+        let log = world.replicas.log_named(node, partition).filter(|log| log.opened && !log.is_replaced)?;
+        if disk.backlog() > 0 || !world.machines[node].is_ready() {
+            return None;
+        }
+
+        let file = |file: &str| disk.content(log.dir, &name, file).unwrap_or_default().to_vec();
+        let segment = |(base, bytes): (Offset, &[u8])| Segment {
+            base,
+            batches: Batches::new(Bytes::copy_from_slice(bytes)).map_while(Result::ok).collect(),
+            offset_index: file(&format!("{base:020}.index")),
+            time_index: file(&format!("{base:020}.timeindex")),
+            aborted_index: file(&format!("{base:020}.txnindex")),
+            snapshot: file(&format!("{base:020}.snapshot")),
+        };
+        let mut segments: Vec<Segment> =
+            disk.segments_by_base(log.dir, &name).into_iter().map(segment).collect();
+        segments.sort_unstable_by_key(|segment| segment.base);
+        let epochs = String::from_utf8_lossy(&file("leader-epoch-checkpoint")).into_owned();
+        Some(Self { start: log.start, segments, epochs })
+    }
+
+    /// The files of the active segment are written when it is rolled, and recovery rebuilds them.
+    fn closed(&self) -> &[Segment] {
+        &self.segments[..self.segments.len().saturating_sub(1)]
+    }
+
+    fn compare(&self) -> Result<(), String> {
+        self.closed().iter().try_for_each(indexes::compare)?;
+        producers::compare(self)?;
+        self.compare_epochs()
+    }
+
+    fn compare_epochs(&self) -> Result<(), String> {
+        let entry = |line: &str| {
+            let (epoch, start) = line.split_once(' ')?;
+            Some((epoch.parse().ok()?, start.parse().ok()?))
+        };
+        let entries: Vec<(i32, Offset)> = self.epochs.lines().skip(2).filter_map(entry).collect();
+
+        let batches = self.closed().iter().flat_map(|segment| &segment.batches);
+        for batch in batches.filter(|batch| batch.base_offset() >= self.start) {
+            let (offset, epoch) = (batch.base_offset(), batch.partition_leader_epoch());
+            let listed = entries.iter().rfind(|(_, start)| *start <= offset).map_or(-1, |(epoch, _)| *epoch);
+            if listed != epoch {
+                return Err(format!(
+                    "the epoch checkpoint has epoch {listed} at offset {offset}, and the log has {epoch}"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Compares the files of every replica whose disk is idle.
+pub(crate) fn check(world: &mut World) {
+    let mut differences = Vec::new();
+    for truth in world.replicas.partitions() {
+        for (node, _) in truth.logs() {
+            let difference = Files::read(world, node, &truth.name).and_then(|files| files.compare().err());
+            differences
+                .extend(difference.map(|sentence| (truth.name.clone(), format!("on n{node}, {sentence}"))));
+        }
+    }
+
+    for (partition, sentence) in differences {
+        world.ledger.raise_in(Check::Div, world.now(), &partition, sentence);
+    }
+}
