@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_common::types::BrokerId;
 use klamm_core::image::MetadataImage;
 use klamm_service::{DEFAULT_CLUSTER, Event, Str};
+use klamm_sim_host::waivers::LATE_REQUEST;
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, committed_records};
+use klamm_wire::ErrorCode;
 use klamm_wire::messages::{Request, Response};
 
 use crate::TOPIC;
@@ -26,6 +28,8 @@ pub(crate) const CHECKS: [CheckCode; 6] = [LOST, GOAL, THROTTLE, FOREIGN, EXECUT
 
 /// The operations of IncrementalAlterConfigs that add a setting.
 const SET_OR_APPEND: [i8; 2] = [0, 2];
+/// After these errors, the controller may still commit the change.
+const UNKNOWN_OUTCOMES: [ErrorCode; 2] = [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_CONTROLLER];
 
 #[derive(Debug)]
 pub(crate) struct BalanceChecker {
@@ -33,10 +37,10 @@ pub(crate) struct BalanceChecker {
     acknowledged: BTreeSet<u64>,
     /// The highest epoch that was claimed, and by whom.
     executor: Option<(i64, Origin)>,
-    /// For each resource, the requests that add a setting and are not confirmed.
-    unconfirmed: BTreeMap<Str, usize>,
-    /// Resources that had such a request when a plan ended. Kafka cannot fence it, so it may take effect after the cleanup.
-    waived: BTreeSet<Str>,
+    /// For each resource and key, the requests that set it and whose outcome is not known.
+    unconfirmed: BTreeMap<(Str, Str), usize>,
+    /// Those that had such a request when a plan ended. Kafka cannot fence it, so it may take effect after the cleanup.
+    waived: BTreeSet<(Str, Str)>,
     /// The brokers that were cordoned when the last topic was first requested.
     cordoned: Option<BTreeSet<BrokerId>>,
 }
@@ -50,6 +54,8 @@ impl BalanceChecker {
     fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
         let (resource, setting) =
             (event.text("resource").unwrap_or_default(), event.text("setting").unwrap_or_default());
+        let is_late =
+            || self.waived.iter().any(|(name, key)| **name == *resource && setting.starts_with(&**key));
         match event.name {
             "acknowledged" => self.acknowledged.extend(event.integer("number").map(i64::cast_unsigned)),
             "executing a plan" => {
@@ -65,7 +71,7 @@ impl BalanceChecker {
             "a throttle is missing" => {
                 stage.violate(FOREIGN, resource, format!("the administrator's {setting} is gone"))
             }
-            "a throttle is left" if !self.waived.contains(resource) => {
+            "a throttle is left" if !stage.waives(&LATE_REQUEST, is_late()) => {
                 stage.violate(THROTTLE, resource, format!("{setting} is still set"));
             }
             _ => {}
@@ -80,6 +86,7 @@ impl BalanceChecker {
                 | Request::AlterReplicaLogDirs(_)
                 | Request::ElectLeaders(_)
         );
+        stage.compared(EXECUTOR, usize::from(changes));
         if let Some((epoch, owner)) = self.executor.as_ref().filter(|(_, owner)| changes && owner != origin) {
             stage.violate(
                 EXECUTOR,
@@ -136,7 +143,9 @@ impl Checker for BalanceChecker {
             Observation::Request(request) if is_balancer => self.on_request(stage, origin, request),
             Observation::Response {
                 request, response: Response::IncrementalAlterConfigs(response), ..
-            } if is_balancer && response.responses.iter().all(|result| !result.error_code.is_error()) => {
+            } if is_balancer
+                && response.responses.iter().all(|result| !UNKNOWN_OUTCOMES.contains(&result.error_code)) =>
+            {
                 added(request).for_each(|resource| *self.unconfirmed.entry(resource).or_insert(1) -= 1);
             }
             _ => {}
@@ -151,6 +160,16 @@ impl Checker for BalanceChecker {
 
     fn check(&mut self, stage: &mut Stage) {
         let records = committed_records(stage, DEFAULT_CLUSTER, TOPIC).expect("the run has finished");
+        let (partitions, drained) =
+            (stage.clusters()[0].topics[0].partitions as usize, usize::from(self.drained.is_some()));
+        for (check, count) in [
+            (LOST, self.acknowledged.len()),
+            (GOAL, partitions),
+            (THROTTLE, self.unconfirmed.len()),
+            (CORDON, drained),
+        ] {
+            stage.compared(check, count);
+        }
         let numbers: BTreeSet<_> = records.iter().filter_map(|record| record.number()).collect();
         if let Some(number) = self.acknowledged.difference(&numbers).next() {
             return stage.violate(
@@ -167,14 +186,14 @@ impl Checker for BalanceChecker {
     }
 }
 
-/// The resources to which a request adds a setting.
-fn added(request: &Request) -> impl Iterator<Item = Str> {
+/// The resources and keys that a request sets.
+fn added(request: &Request) -> impl Iterator<Item = (Str, Str)> {
     let resources =
         if let Request::IncrementalAlterConfigs(request) = request { &request.resources[..] } else { &[] };
-    let adding = resources
-        .iter()
-        .filter(|it| it.configs.iter().any(|it| SET_OR_APPEND.contains(&it.config_operation)));
-    adding.map(|resource| resource.resource_name.clone())
+    resources.iter().flat_map(|resource| {
+        let added = resource.configs.iter().filter(|config| SET_OR_APPEND.contains(&config.config_operation));
+        added.map(|config| (resource.resource_name.clone(), config.name.clone()))
+    })
 }
 
 /// The brokers whose log directories are all cordoned.

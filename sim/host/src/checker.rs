@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use klamm_service::{Event, Halt, Str};
+use klamm_service::{CallError, Event, ExchangeId, Halt, HttpEffect, HttpInput, Str};
 use klamm_sim::clock::Time;
 use klamm_sim::workload::{CheckCode, Stage};
 use klamm_wire::messages::{Request, Response};
@@ -76,6 +76,12 @@ pub enum Observation<'a> {
     },
     /// A connection has ended without a response to this request. The broker may still execute it, at any later time.
     Abandoned(&'a Request),
+    /// It has sent a part of an HTTP exchange. Each task numbers its own exchanges.
+    HttpSent(ExchangeId, &'a HttpEffect),
+    /// It is about to handle a part of an HTTP exchange.
+    HttpReceived(ExchangeId, &'a HttpInput),
+    /// It is about to learn that a call to an external system has failed.
+    CallFailed(&'a CallError),
 }
 
 /// Why a process has ended.

@@ -169,6 +169,12 @@ impl Host {
 
     /// Gives a task an input, and performs its effects.
     pub(crate) fn input(&mut self, stage: &mut Stage, at: TaskRef, input: Input<Reply>) {
+        match &input {
+            _ if self.task(at).is_none() => return,
+            Input::Http(id, part) => self.observe_task(stage, at, Observation::HttpReceived(*id, part)),
+            Input::Reply(_, Err(error)) => self.observe_task(stage, at, Observation::CallFailed(error)),
+            _ => {}
+        }
         let slot = &mut self.slots[at.process];
         let Some(state) = slot.running.as_mut().map(|it| &mut it.tasks[at.task]).filter(|it| !it.is_halted)
         else {
@@ -226,7 +232,10 @@ impl Host {
             }
             Effect::Kafka(client, effect) => self.perform_kafka(stage, at, client, effect),
             Effect::CloseClient(client) => self.close_client(stage, at, client),
-            Effect::Http(id, effect) => self.perform_http(stage, at, id, effect),
+            Effect::Http(id, effect) => {
+                self.observe_task(stage, at, Observation::HttpSent(id, &effect));
+                self.perform_http(stage, at, id, effect);
+            }
             Effect::Call(id, call) => self.call(stage, at, id, call),
             Effect::Cancel(id) => {
                 self.task(at).into_iter().for_each(|task| task.calls.retain(|it| *it != id))

@@ -25,6 +25,8 @@ mod simulation;
 mod source;
 mod state;
 mod steps;
+#[doc(hidden)]
+pub mod waivers;
 
 pub use klamm_sim::clock::Time;
 pub use klamm_sim::swarm::Size;

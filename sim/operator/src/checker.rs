@@ -1,13 +1,15 @@
 //! Gives the user and the kubelet their turns, and judges what the operators do.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_client::admin::QuorumDescription;
 use klamm_client::operations::quorum::majority;
 use klamm_common::security::sasl::Scram;
 use klamm_core::image::{MetadataImage, PartitionState};
 use klamm_service::{DEFAULT_CLUSTER, Str};
+use klamm_sim_host::waivers::PLACED_DURING_REMOVAL;
 use klamm_sim_host::{Checker, Observation, Origin, Stage, Time, committed_records};
+use klamm_wire::Uuid;
 use klamm_wire::messages::{Request, Response};
 use serde_json::Value;
 
@@ -33,6 +35,8 @@ pub(crate) struct OperatorChecker {
     /// wrong only if one of these is missing: a fault may always strike just after a safety check.
     restarting: BTreeSet<i32>,
     recovering: BTreeSet<(i32, Str, i32)>,
+    /// For each node that is being removed, the number of partitions of each topic when that began.
+    leaving: BTreeMap<i32, BTreeMap<Uuid, usize>>,
     quorum: QuorumDescription,
     cluster_id: Option<String>,
     /// The holder of the Lease, and its last renewal.
@@ -63,6 +67,7 @@ impl OperatorChecker {
             deleted_pods: BTreeSet::new(),
             restarting: BTreeSet::new(),
             recovering: BTreeSet::new(),
+            leaving: BTreeMap::new(),
             quorum: QuorumDescription::default(),
             cluster_id: None,
             lease: Default::default(),
@@ -94,6 +99,19 @@ impl OperatorChecker {
         });
     }
 
+    fn note_removals(&mut self, stage: &Stage, store: &Store) {
+        let Some(image) = stage.newest_image(0) else { return };
+        for id in stage.brokers(0).map(|config| config.node_id) {
+            if matches!(phase(store, id).as_deref(), Some("Leaving" | "Removed")) {
+                self.leaving.entry(id).or_insert_with(|| {
+                    image.topics().map(|topic| (topic.id, topic.partitions.len())).collect()
+                });
+            } else {
+                self.leaving.remove(&id);
+            }
+        }
+    }
+
     fn judge_changes(&mut self, stage: &mut Stage, store: &Store) {
         for change in &store.log[std::mem::replace(&mut self.judged, store.log.len())..] {
             let Change { name: (kind, name), object, .. } = change;
@@ -107,6 +125,7 @@ impl OperatorChecker {
                 "persistentvolumeclaims" if is_terminating(object) => {
                     stage.violate(DELETE, name, "is deleted, although no pool has deleteClaim");
                 }
+                "configmaps" if name.ends_with("-kafka-state") => self.note_removals(stage, store),
                 "persistentvolumeclaims" | "configmaps" => self.judge_identity(stage, name, object),
                 "leases" => self.judge_lease(stage, text(&object["spec"]["holderIdentity"]), change),
                 _ => {}
@@ -120,9 +139,16 @@ impl OperatorChecker {
         let mut wrong = None;
         if is_planned && node.is_running() && !self.restarting.contains(&id) {
             let is_removed = phase(store, id).is_some_and(|phase| phase == "Removed");
-            // A topic may be created on a broker until it stops, so only the oldest one counts.
-            let kept = partitions(image)
-                .find(|(topic, _, it)| is_removed && &***topic == ORDERS && it.replicas.contains(&id));
+            let is_new = |topic: &str, index: i32| {
+                let before = self.leaving.get(&id).zip(image.topic(topic));
+                before.is_some_and(|(counts, topic)| {
+                    counts.get(&topic.id).is_none_or(|count| index as usize >= *count)
+                })
+            };
+            let mut kept =
+                partitions(image).filter(|(_, _, state)| is_removed && state.replicas.contains(&id));
+            let kept =
+                kept.find(|(topic, index, _)| !stage.waives(&PLACED_DURING_REMOVAL, is_new(topic, *index)));
             wrong = kept.map(|(topic, index, _)| {
                 (DRAIN, format!("is removed while it has a replica of {topic}-{index}"))
             });
@@ -131,6 +157,7 @@ impl OperatorChecker {
         self.restarting.insert(id);
         let own = partitions(image).filter(|(_, _, state)| state.replicas.contains(&id));
         self.recovering.extend(own.map(|(topic, index, _)| (id, topic.clone(), index)));
+        stage.compared(if self.leaving.contains_key(&id) { DRAIN } else { STOP }, usize::from(is_planned));
         if let Some((check, sentence)) = wrong {
             stage.violate(check, format!("node {id}"), sentence);
         }
@@ -173,6 +200,7 @@ impl OperatorChecker {
         let configured = text(&object["data"]["server.properties"])
             .lines()
             .find_map(|line| line.strip_prefix("cluster.id="));
+        stage.compared(IDENTITY, usize::from(configured.is_some()));
         if let Some((configured, stored)) =
             configured.zip(self.cluster_id.as_ref()).filter(|(it, stored)| it != stored)
         {
@@ -190,6 +218,7 @@ impl OperatorChecker {
         }
         let (previous, renewed_at) = std::mem::replace(&mut self.lease, (holder.to_owned(), change.at));
         let is_taken = !holder.is_empty() && !previous.is_empty() && holder != previous;
+        stage.compared(LEASE, usize::from(is_taken));
         if is_taken && change.at < renewed_at.after_ms(u64::from(LEASE_MS) - LEASE_SLACK_MS) {
             let age_ms = change.at.as_ms() - renewed_at.as_ms();
             stage.violate(
@@ -316,6 +345,7 @@ impl Checker for OperatorChecker {
         if let Some(number) = self.acknowledged.difference(&stored).next() {
             stage.violate(DELETE, ORDERS, format!("lacks the acknowledged record {number}"));
         }
+        stage.compared(DELETE, self.acknowledged.len());
         self.kubelet.release(stage);
     }
 }

@@ -259,8 +259,9 @@ struct AdminChecker(BTreeMap<Str, bool>);
 
 impl Checker for AdminChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
-        let finishes =
-            event(stage, origin, observation).is_some_and(|event| event.name == "has finished a topic");
+        let name = event(stage, origin, observation).map(|event| event.name);
+        stage.compared(ERROR, usize::from(name == Some("completes")));
+        let finishes = name == Some("has finished a topic");
         *self.0.entry(origin.process.clone()).or_default() |= finishes && stage.is_healed();
     }
 

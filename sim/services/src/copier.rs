@@ -308,6 +308,7 @@ impl Checker for CopyChecker {
         };
         let (originals, mut copies, mut seen) = (read(SOURCE), read(TARGET), BTreeSet::new());
         copies.retain(|copy| seen.insert(*copy));
+        stage.compared(COPY, originals.len());
         assert_eq!(originals.len(), self.records, "the source cluster has every record once");
         if let Some((partition, number)) = originals.iter().find(|original| !seen.contains(original)) {
             let sentence = format!("record {number} counts as copied, but is not in the target cluster");

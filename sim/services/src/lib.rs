@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod admin;
+mod built_in;
 #[cfg(feature = "connect")]
 mod cdc;
 #[cfg(feature = "connect")]
@@ -24,6 +25,8 @@ mod reader;
 mod registry;
 #[cfg(feature = "rest")]
 mod rest;
+#[cfg(any(feature = "registry", feature = "rest"))]
+mod routes;
 mod shares;
 mod support;
 
@@ -31,36 +34,38 @@ use std::sync::Arc;
 
 use klamm_sim::workload::Workload;
 
+use built_in::built_in;
+
 /// All workloads.
 pub fn all() -> Vec<Arc<dyn Workload>> {
     vec![
-        Arc::new(groups::Groups),
-        Arc::new(members::Members),
-        Arc::new(reader::Readers),
-        Arc::new(admin::Admins),
-        Arc::new(shares::Shares),
-        Arc::new(copier::Copier),
+        built_in(groups::Groups),
+        built_in(members::Members),
+        built_in(reader::Readers),
+        built_in(admin::Admins),
+        built_in(shares::Shares),
+        built_in(copier::Copier),
         #[cfg(feature = "registry")]
-        Arc::new(registry::Registries),
+        built_in(registry::Registries),
         #[cfg(feature = "rest")]
-        Arc::new(rest::Rest),
+        built_in(rest::Rest),
         #[cfg(feature = "connect")]
-        Arc::new(connect::Connect),
+        built_in(connect::Connect),
         #[cfg(feature = "connect")]
-        Arc::new(quarantine::Quarantine),
+        built_in(quarantine::Quarantine),
         #[cfg(feature = "connect")]
-        Arc::new(mirror::Mirror),
+        built_in(mirror::Mirror),
         #[cfg(feature = "connect")]
-        Arc::new(cdc::Cdc),
+        built_in(cdc::Cdc),
         #[cfg(feature = "streams")]
-        Arc::new(klamm_streams_sim::Streams),
+        built_in(klamm_streams_sim::Streams),
         #[cfg(feature = "connect")]
-        Arc::new(objects::Objects),
+        built_in(objects::Objects),
         #[cfg(feature = "sql")]
-        Arc::new(klamm_sql_sim::Sql),
+        built_in(klamm_sql_sim::Sql),
         #[cfg(feature = "balancer")]
-        Arc::new(klamm_balancer_sim::Balancing),
+        built_in(klamm_balancer_sim::Balancing),
         #[cfg(feature = "operator")]
-        Arc::new(klamm_operator_sim::OperatorWorkload),
+        built_in(klamm_operator_sim::OperatorWorkload),
     ]
 }

@@ -86,6 +86,7 @@ impl Ownership {
             Some(Step::Revoking) => _ = member.unconfirmed.insert(partition),
             Some(Step::Confirmed) => _ = member.unconfirmed.remove(&partition),
             Some(step) => {
+                stage.compared(REVOKE, 1);
                 member.owned.remove(&partition);
                 if member.unconfirmed.remove(&partition) && step == Step::Revoked {
                     let sentence =
@@ -99,6 +100,7 @@ impl Ownership {
     }
 
     fn check(&self, stage: &mut Stage, partition: i64) {
+        stage.compared(OWNER, 1);
         let now = stage.now();
         let mut sure = self.owners(partition).filter(|(_, member)| member.session.is_valid(now));
         if let (Some((first, _)), Some((second, _))) = (sure.next(), sure.next()) {

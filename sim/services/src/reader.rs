@@ -180,6 +180,7 @@ impl ReaderChecker {
         let expected = self.expected.remove(origin).unwrap_or_default();
         // Compaction may have removed a value in favour of one beyond the end that the reader was told.
         let mut current = expected.iter().filter(|(key, value)| self.sent.get(key) == Some(value));
+        stage.compared(STALE, current.clone().count());
         if let Some((key, value)) = current.find(|(key, value)| state.get(key) != Some(value)) {
             let found = state.get(key).map_or("no value".to_owned(), |found| format!("the value {found}"));
             let sentence =

@@ -234,6 +234,7 @@ impl Checker for ShareChecker {
         match observation {
             Observation::Request(request) => {
                 for (place, kind) in acknowledgements(request) {
+                    stage.compared(SETTLE, 1);
                     if kind != ACCEPT && kind != REJECT {
                         member.released.insert(place);
                     } else if !member.settled.contains(&place) {
@@ -274,6 +275,7 @@ impl Checker for ShareChecker {
         let Some(place) = event.integer("partition").zip(event.integer("offset")) else { return };
         match event.name {
             "receives" => {
+                stage.compared(HANDED, 1);
                 let partitions = i64::from(stage.clusters()[0].topics[0].partitions);
                 match member.acquired.get_mut(&place).filter(|count| **count > 0) {
                     Some(count) if field(event, "number") == place.1 * partitions + place.0 => *count -= 1,

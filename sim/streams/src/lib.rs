@@ -47,6 +47,8 @@ pub use klamm_streams_runtime::{Guarantee, ThreadConfig};
 pub use application::{configure_broker, draw_config, with_pause};
 pub use check::Expect;
 #[doc(hidden)]
+pub use check::Zombies;
+#[doc(hidden)]
 pub use check::committed_offsets;
 pub use simulation::StreamsSimulation;
 pub use workload::Streams;

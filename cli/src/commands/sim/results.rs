@@ -8,6 +8,9 @@ use crate::context::Context;
 use crate::pages::explain::explain;
 use crate::render::{print_line, print_text};
 
+/// More names than this do not fit on a line or two.
+const NAMES_MAX: usize = 6;
+
 /// The verdict in a few words. Allowed data loss is never a plain success.
 pub(in crate::commands) fn verdict(outcome: &Outcome) -> &'static str {
     match &outcome.failure {
@@ -50,7 +53,8 @@ pub(super) fn print_totals(summary: &Summary) {
 
     let never: Vec<&str> = work.never_performed().collect();
     if !never.is_empty() {
-        print_line(&format!("never performed: {}", never.join(", ")));
+        let shown = if never.len() <= NAMES_MAX { never.join(", ") } else { "see the report".to_owned() };
+        print_line(&format!("kinds of operations that were never performed: {} ({shown})", never.len()));
     }
 
     let allowed = records.lost_allowed + records.lost_in_audit_allowed;

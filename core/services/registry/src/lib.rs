@@ -20,6 +20,8 @@ mod model;
 mod node;
 mod permissions;
 
+#[doc(hidden)]
+pub use api::routes;
 pub use config::{ConfigError, RegistryConfig};
 pub use flaw::RegistryFlaw;
 pub use model::settings::CompatibilityLevel;

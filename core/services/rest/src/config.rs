@@ -124,4 +124,7 @@ pub enum Flaw {
     CommitNotAwaited,
     /// A consumer instance is created before its claim is read back from the topic.
     ClaimNotAwaited,
+    /// The records that do not fit into the response of a poll are dropped.
+    #[doc(hidden)]
+    RestOfPageDropped,
 }

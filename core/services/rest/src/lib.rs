@@ -23,3 +23,9 @@ mod timers;
 
 pub use config::{Config, Flaw, KafkaIdentity};
 pub use proxy::Proxy;
+
+/// The method and the path template of each endpoint, for the simulator.
+#[doc(hidden)]
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    routes::ENDPOINTS.iter().map(|endpoint| (endpoint.method, endpoint.path))
+}

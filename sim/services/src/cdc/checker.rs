@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use klamm_connect_cdc::postgres::Lsn;
-use klamm_service::{DEFAULT_CLUSTER, Event, Halt, Level};
+use klamm_service::{DEFAULT_CLUSTER, Event};
+use klamm_sim_host::waivers::{LOST_SLOT, ZOMBIE_WRITE};
 use klamm_sim_host::{
-    CheckCode, Checker, Ending, External, Observation, Origin, Stage, committed_records, partition_log,
+    CheckCode, Checker, External, Observation, Origin, Stage, committed_records, partition_log,
 };
 use klamm_wire::messages::Request;
 
@@ -13,8 +14,8 @@ use super::clients::Databases;
 use super::offsets::Offsets;
 use super::topic::{self, Delivered, Version};
 use super::{TARGET_TABLE, TOPIC};
+use crate::connect::failures::{Failures, HAS_FAILED};
 use crate::connect::operator::{COMPARED, FOUND_FAILED};
-use crate::support::ERROR;
 
 pub(super) const TABLE: CheckCode = CheckCode::new("TABLE", "the target table differs from the source table");
 pub(super) const CHANGE: CheckCode = CheckCode::new(
@@ -26,8 +27,6 @@ pub(super) const SLOT: CheckCode =
     CheckCode::new("SLOT", "the slot has advanced beyond the offset that Kafka has committed");
 pub(super) const GAP: CheckCode = CheckCode::new("GAP", "a task has continued after its slot was lost");
 
-/// Faults explain the failures whose traces contain one of these.
-const EXPLAINED: [&str; 2] = ["producer was fenced", "transaction has failed"];
 /// In the trace of a task that has stopped because of its slot.
 const SLOT_LOST: &str = "may be lost";
 
@@ -36,6 +35,7 @@ pub(super) struct CdcChecker {
     is_exactly_once: bool,
     databases: External<Databases>,
     offsets: Offsets,
+    failures: Failures,
     /// What the operator still waits for.
     difference: Option<String>,
     has_reported_loss: bool,
@@ -45,24 +45,19 @@ pub(super) struct CdcChecker {
 
 impl CdcChecker {
     pub(super) fn new(is_exactly_once: bool, databases: External<Databases>) -> Self {
-        let (offsets, commits) = Default::default();
+        let (offsets, failures, commits) = Default::default();
         let difference = Some("no worker has responded".into());
-        Self { is_exactly_once, databases, offsets, difference, has_reported_loss: false, commits }
+        Self { is_exactly_once, databases, offsets, failures, difference, has_reported_loss: false, commits }
     }
 
-    fn on_operator_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
-        let failure = match event.name {
-            COMPARED => return self.difference = event.text("difference").map(str::to_owned),
+    /// Whether a worker or the operator reports the failure that must follow the loss of the slot.
+    fn is_about_lost_slot(&self, event: &Event) -> bool {
+        let text = match event.name {
+            HAS_FAILED => event.text("reason"),
             FOUND_FAILED => event.text("trace"),
-            // A connection can also fail while a configuration is validated.
-            _ => event.text("reason").filter(|it| event.level == Level::Error && !it.contains("connection")),
+            _ => None,
         };
-        let Some(failure) = failure else { return };
-        if failure.contains(SLOT_LOST) && self.databases.state().slot_lost_at.is_some() {
-            self.has_reported_loss = true;
-        } else if !EXPLAINED.iter().any(|reason| failure.contains(reason)) {
-            stage.violate(ERROR, origin, failure);
-        }
+        text.is_some_and(|text| text.contains(SLOT_LOST)) && self.databases.state().slot_lost_at.is_some()
     }
 
     fn check_slot(&mut self, stage: &mut Stage) {
@@ -90,6 +85,7 @@ impl CdcChecker {
     /// Every change since the slot was created is streamed, and their first copies are in order.
     fn check_changes(
         &self,
+        stage: &Stage,
         versions: &[Version],
         events: &[Delivered],
         since: Lsn,
@@ -110,32 +106,48 @@ impl CdcChecker {
         }
         let is_present = versions.last().is_some_and(|last| last.value.is_some());
         match versions.get(next) {
+            Some(version) if stage.waives(&LOST_SLOT, self.is_lost_with_slot(version)) => Ok(()),
             Some(version) => Err((CHANGE, format!("{version} is missing"))),
             None if events.is_empty() && is_present => Err((CHANGE, "the snapshot lacks the row".into())),
             None => Ok(()),
         }
     }
 
-    /// The value that the target must have: that of the source. Only without transactions, a task that has been replaced can
-    /// write an old event after its successor has written the latest, which the sink then applies.
-    fn expected(&self, versions: &[Version], events: &[Delivered]) -> Option<i32> {
-        let latest = versions.len().checked_sub(1)?;
-        let is_late =
-            |last: &&Delivered| events.iter().any(|it| it.version == Some(latest) && it.run != last.run);
-        let late = events.last().filter(|last| !self.is_exactly_once && is_late(last));
-        versions[late.and_then(|last| last.version).unwrap_or(latest)].value
+    /// Whether a change was not captured yet when the slot was dropped.
+    fn is_lost_with_slot(&self, version: &Version) -> bool {
+        self.databases.state().slot_lost_at.is_some() && version.commit >= self.offsets.committed
+    }
+
+    /// The value that the target must have: that of the source, or else that of the last event if a waiver applies.
+    fn expected(&self, stage: &Stage, versions: &[Version], events: &[Delivered]) -> Option<i32> {
+        let (latest, last) = (versions.last()?, events.last());
+        let delivered = last.and_then(|last| versions[last.version?].value);
+
+        let is_of_successor = |event: &Delivered| {
+            event.version == Some(versions.len() - 1) && last.is_some_and(|last| last.run != event.run)
+        };
+        let is_waived = delivered != latest.value
+            && (stage.waives(&ZOMBIE_WRITE, !self.is_exactly_once && events.iter().any(is_of_successor))
+                || stage.waives(&LOST_SLOT, self.is_lost_with_slot(latest)));
+        if is_waived { delivered } else { latest.value }
     }
 }
 
 impl Checker for CdcChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.check_slot(stage);
+        if let Observation::Event(event) = observation
+            && self.is_about_lost_slot(event)
+        {
+            self.has_reported_loss |= event.name == FOUND_FAILED;
+            return;
+        }
+
+        self.failures.on_disturbances(stage, self.databases.state().disturbances);
+        self.failures.observe(stage, origin, observation);
         match observation {
-            Observation::Event(event) if &*origin.process == "operator" => {
-                self.on_operator_event(stage, origin, event)
-            }
-            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
-                stage.violate(ERROR, origin, &**reason)
+            Observation::Event(event) if event.name == COMPARED => {
+                self.difference = event.text("difference").map(str::to_owned)
             }
             Observation::Response { request, response, .. } => self.offsets.on_response(request, response),
             Observation::Request(Request::OffsetCommit(request)) => {
@@ -150,14 +162,15 @@ impl Checker for CdcChecker {
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
         let databases = self.databases.state();
-        if databases.slot_lost_at.is_some() {
-            return (!self.has_reported_loss).then(|| "no task has reported the lost slot".into());
+        let has_slot = databases.slot_lost_at.is_none();
+        if !has_slot && !self.has_reported_loss {
+            return Some("no task has reported the lost slot".into());
         }
-        if self.difference.is_some() {
+        if has_slot && self.difference.is_some() {
             return self.difference.clone();
         }
         let (end, confirmed) = (databases.source.log().end, databases.source.confirmed().unwrap_or_default());
-        if confirmed.min(self.offsets.committed) < end {
+        if has_slot && confirmed.min(self.offsets.committed) < end {
             return Some(format!(
                 "the slot is at {confirmed} and the offset at {}, before {end}",
                 self.offsets.committed
@@ -177,7 +190,7 @@ impl Checker for CdcChecker {
     fn check(&mut self, stage: &mut Stage) {
         self.check_slot(stage);
         let databases = self.databases.state();
-        let Some(since) = databases.source.first_slot().filter(|_| databases.slot_lost_at.is_none()) else {
+        let Some(since) = databases.source.first_slot() else {
             return;
         };
         let versions = topic::versions(databases.source.log());
@@ -193,15 +206,23 @@ impl Checker for CdcChecker {
             .iter()
             .map(|row| number(row, "id").zip(number(row, "value")).expect("numbers"))
             .collect();
+        let changes = events.values().map(Vec::len).sum();
+        let (exact, losses) =
+            (if self.is_exactly_once { changes } else { 0 }, usize::from(self.has_reported_loss));
+        for (check, count) in
+            [(TABLE, versions.len()), (CHANGE, changes), (TWICE, exact), (SLOT, 1), (GAP, losses)]
+        {
+            stage.compared(check, count);
+        }
         for id in versions.keys().chain(events.keys()).chain(target.keys()) {
             let (versions, events) = (
                 versions.get(id).map_or(&[][..], Vec::as_slice),
                 events.get(id).map_or(&[][..], Vec::as_slice),
             );
-            if let Err((check, text)) = self.check_changes(versions, events, since) {
+            if let Err((check, text)) = self.check_changes(stage, versions, events, since) {
                 return stage.violate(check, format!("row {id}"), text);
             }
-            let (found, expected) = (target.get(id).copied(), self.expected(versions, events));
+            let (found, expected) = (target.get(id).copied(), self.expected(stage, versions, events));
             if found != expected {
                 let [found, expected] =
                     [found, expected].map(|it| it.map_or("no row".into(), |it| it.to_string()));

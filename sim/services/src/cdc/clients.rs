@@ -33,10 +33,14 @@ pub(super) struct Databases {
     pub(super) slot_lost_at: Option<Lsn>,
     /// The field of a [`Step::LoseSlot`] that has not taken effect yet.
     due_loss: Option<bool>,
+    /// How often a database has broken its connections.
+    pub(crate) disturbances: u64,
 }
 
 impl Databases {
     fn perform(&mut self, step: &Step) {
+        self.disturbances +=
+            u64::from(matches!(step, Step::Source(Action::Crash | Action::Interrupt) | Step::RestartTarget));
         match step {
             Step::Source(action) => self.source.act(action),
             Step::RestartTarget => self.target.restart(),
@@ -93,6 +97,7 @@ pub(super) fn plan(draw: &mut Draw, duration_ms: u32, loses_slot: bool) -> (Data
             target: Database::new(Dialect::Postgres, TARGET_HOST),
             slot_lost_at: None,
             due_loss: None,
+            disturbances: 0,
         },
         steps,
     )

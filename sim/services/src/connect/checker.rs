@@ -2,17 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event, Halt};
+use klamm_service::{DEFAULT_CLUSTER, Event};
 use klamm_sim_host::{
-    CheckCode, Checker, Ending, External, LoggedRecord, Observation, Origin, Stage, Time, committed_records,
+    CheckCode, Checker, External, LoggedRecord, Observation, Origin, Stage, Time, committed_records,
 };
 use klamm_wire::messages::Request;
 
 use super::classes::{ALIVE, PULSE_MS, STARTED};
-use super::operator::{COMPARED, FOUND_FAILED};
+use super::failures::Failures;
+use super::operator::COMPARED;
 use super::sink::{Place, Table, is_refused};
 use super::source::{self, FINISHED, TOPIC, is_malformed};
-use crate::support::{ERROR, event, field};
+use crate::support::field;
 
 pub(super) const DEAD_LETTERS: &str = "dead-letters";
 
@@ -25,8 +26,6 @@ pub(super) const SINK: CheckCode = CheckCode::new("SINK", "a sink lacks a record
 pub(super) const DEAD: CheckCode =
     CheckCode::new("DEAD", "a bad record has no dead letter, or a good one has");
 
-/// Faults explain the failures whose traces contain one of these.
-const EXPLAINED: [&str; 3] = ["producer was fenced", "transaction has failed", "INVALID_REPLICATION_FACTOR"];
 /// How long the last transaction may take to become visible. After that its records count as lost.
 const VISIBILITY_MS: u64 = 20_000;
 
@@ -52,6 +51,7 @@ struct Instance {
 pub(super) struct ConnectChecker {
     expected: Expected,
     table: External<Table>,
+    failures: Failures,
     instances: BTreeMap<i64, Instance>,
     /// What the operator still waits for.
     difference: Option<String>,
@@ -67,6 +67,7 @@ impl ConnectChecker {
         Self {
             expected,
             table,
+            failures: Failures::default(),
             instances,
             difference: Some("no worker has responded".into()),
             finished,
@@ -74,7 +75,7 @@ impl ConnectChecker {
         }
     }
 
-    fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
+    fn on_event(&mut self, stage: &Stage, event: &Event) {
         match event.name {
             STARTED | ALIVE => {
                 let task = (event.text("task").unwrap_or_default().to_owned(), field(event, "revision"));
@@ -83,12 +84,6 @@ impl ConnectChecker {
             }
             FINISHED => _ = self.finished.entry(field(event, "stream")).or_insert(stage.now()),
             COMPARED => self.difference = event.text("difference").map(str::to_owned),
-            FOUND_FAILED => {
-                let trace = event.text("trace").unwrap_or_default();
-                if !EXPLAINED.iter().any(|reason| trace.contains(reason)) {
-                    stage.violate(ERROR, origin, format!("a connector or task has failed: {trace}"));
-                }
-            }
             _ => {}
         }
     }
@@ -180,14 +175,9 @@ fn origin_of(letter: &LoggedRecord) -> Place {
 
 impl Checker for ConnectChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
-        if &*origin.process == "operator" {
-            event(stage, origin, observation);
-        }
+        self.failures.observe(stage, origin, observation);
         match observation {
-            Observation::Event(event) => self.on_event(stage, origin, event),
-            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
-                stage.violate(ERROR, origin, &**reason)
-            }
+            Observation::Event(event) => self.on_event(stage, event),
             Observation::Request(Request::OffsetCommit(request)) => {
                 for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
                     let highest = self.commits.entry(partition.partition_index).or_default();
@@ -226,6 +216,12 @@ impl Checker for ConnectChecker {
         let read =
             |topic| committed_records(stage, DEFAULT_CLUSTER, topic).expect("the run has waited for it");
         let [log, letters] = [TOPIC, DEAD_LETTERS].map(read);
+        let exact = if self.expected.is_exactly_once { log.len() } else { 0 };
+        for (check, count) in
+            [(LOST, log.len()), (TWICE, exact), (ZOMBIE, exact), (SINK, log.len()), (DEAD, letters.len())]
+        {
+            stage.compared(check, count);
+        }
         self.check_source(stage, &log);
         self.check_sink(stage, &log, &letters);
     }

@@ -3,6 +3,7 @@
 
 mod checker;
 mod classes;
+pub(crate) mod failures;
 pub(crate) mod operator;
 mod sink;
 mod source;

@@ -12,12 +12,15 @@ use klamm_sim_host::{Process, url};
 use serde_json::Value;
 
 use super::workers::{WORKERS, worker_name};
-use crate::support::{unexpected, within};
+use crate::support::within;
 
 /// The event after each look at the connectors. Its field `difference` is absent if all wishes have been fulfilled.
 pub(crate) const COMPARED: &str = "has compared the connectors";
 /// The event for a connector or task that has failed, with the field `trace`.
 pub(crate) const FOUND_FAILED: &str = "has found a failure";
+/// The event for a request that was answered with 400, with the fields `path` and `reason`.
+pub(super) const REFUSED: &str = "a request was refused";
+pub(super) const REQUEST_TIMEOUT_MS: u64 = 1_000;
 const OVERVIEW: &str = "/connectors?expand=status&expand=info";
 
 /// What the operator wants of a connector from some time on.
@@ -80,7 +83,7 @@ impl Operator {
     fn send(&mut self, cx: &mut Cx<'_, ()>, method: Method, path: String, body: String) {
         let worker = worker_name(cx.rng.below(WORKERS.into()) as u32);
         let mut head = RequestHead::new(method, format!("{}{path}", url(&worker)).parse().expect("a URL"));
-        head.timeout = Duration::from_millis(1_000);
+        head.timeout = Duration::from_millis(REQUEST_TIMEOUT_MS);
         let id = cx.request(
             head.header(CONTENT_TYPE, HeaderValue::from_static("application/json")),
             Body::Full(body.into()),
@@ -90,10 +93,8 @@ impl Operator {
 
     fn on_response(&mut self, cx: &mut Cx<'_, ()>, exchange: Exchange) {
         if exchange.status == Some(StatusCode::BAD_REQUEST) {
-            unexpected(
-                cx,
-                format!("{} was refused: {}", exchange.path, String::from_utf8_lossy(&exchange.body)),
-            );
+            let reason = String::from_utf8_lossy(&exchange.body).into_owned();
+            cx.observe(Event::error(REFUSED).with("path", &*exchange.path).with("reason", reason));
         }
         if exchange.path != OVERVIEW || exchange.status != Some(StatusCode::OK) {
             self.look_at = Some(within(cx, 100));

@@ -95,6 +95,8 @@ impl GroupChecker {
                         format!("{origin} got offset {offset} without owning the partition"),
                     );
                 };
+                stage.compared(SKIP, 1);
+                stage.compared(if tenure.next.is_some() { ORDER } else { REPEAT }, 1);
                 let end = state.processed.len() as i64;
                 if offset > end {
                     stage.violate(

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_common::types::{Offset, TopicPartition};
 use klamm_connect_mirror::Checkpoint;
 use klamm_service::{Event, Str};
+use klamm_sim_host::waivers::MIRRORED_DUPLICATES;
 use klamm_sim_host::{CheckCode, Checker, LoggedRecord, Observation, Origin, Stage, committed_records};
 use klamm_wire::messages::Request;
 
-use super::groups::{COMMITS, ERRATIC, FOUND, GROUPS};
+use super::groups::{COMMITS, FOUND, GROUPS};
 use super::{A, B, EVENTS, ORDERS, REPLIES};
+use crate::connect::failures::Failures;
 use crate::support::{event, field};
 
 pub(super) const COPY: CheckCode = CheckCode::new(
@@ -71,10 +73,18 @@ impl Pair {
         }
     }
 
-    /// Whether a consumer would read a record again, although the mirror has no duplicate.
-    fn rereads(&self, upstream: Offset, downstream: Offset) -> bool {
-        let mut after = self.target.iter().filter(|copy| copy.offset >= downstream);
-        self.source.len() == self.target.len() && after.any(|copy| self.upstream(copy) < Some(upstream))
+    /// How many records a consumer would read again, and how many duplicates are ahead of it.
+    fn rereads(&self, upstream: Offset, downstream: Offset) -> (usize, usize) {
+        let (mut seen, mut again, mut duplicates) = (BTreeSet::new(), 0, 0);
+        for copy in &self.target {
+            let original = self.upstream(copy);
+            let is_duplicate = !seen.insert(original);
+            if copy.offset >= downstream {
+                again += usize::from(original < Some(upstream));
+                duplicates += usize::from(is_duplicate);
+            }
+        }
+        (again, duplicates)
     }
 }
 
@@ -89,12 +99,24 @@ pub(super) struct MirrorChecker {
     /// Each offset that was seen there, with the highest offset that the group had committed in the source by then.
     history: BTreeSet<(Key, Offset, Offset)>,
     highest: BTreeMap<Key, Offset>,
+    failures: Failures,
+    /// As they were last read.
+    checkpoints: Vec<Checkpoint>,
 }
 
 impl MirrorChecker {
     pub(super) fn new(is_exactly_once: bool, partitions: i32) -> Self {
-        let (committed, synced, highest) = Default::default();
-        Self { is_exactly_once, partitions, committed, synced, history: BTreeSet::new(), highest }
+        let (committed, synced, highest, failures, checkpoints) = Default::default();
+        Self {
+            is_exactly_once,
+            partitions,
+            committed,
+            synced,
+            history: BTreeSet::new(),
+            highest,
+            failures,
+            checkpoints,
+        }
     }
 
     /// By the name of the mirror. The error is a partition that has no complete replica.
@@ -147,13 +169,14 @@ impl MirrorChecker {
         let Some(&Checkpoint { downstream, .. }) = checkpoint.filter(|it| it.upstream == upstream) else {
             return Some(format!("has no checkpoint for its offset {upstream}"));
         };
-        if pair.rereads(upstream, downstream) {
+        let (again, duplicates) = pair.rereads(upstream, downstream);
+        if again > 2 * duplicates {
             return Some(format!(
                 "would read records again, because {upstream} is translated to {downstream}"
             ));
         }
         // An offset moves back in the target only until the task restarts.
-        let is_synced = |synced: &Offset| *synced >= downstream || *key.0 == *ERRATIC;
+        let is_synced = |synced: &Offset| *synced >= downstream;
         (!self.synced.get(key).is_some_and(is_synced))
             .then(|| format!("lacks the offset {downstream} in the target"))
     }
@@ -189,13 +212,13 @@ impl Checker for MirrorChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         match observation {
             Observation::Request(Request::CreateTopics(request)) => {
+                stage.compared(LOOP, request.topics.len());
                 let mut names = request.topics.iter().map(|topic| &topic.name);
                 if let Some(name) = names.find(|name| name.starts_with("A.B.") || name.starts_with("B.A.")) {
                     stage.violate(LOOP, origin, format!("creates the topic {name}"));
                 }
             }
-            // Workers report the failures that faults cause as errors.
-            _ if origin.process.starts_with("to-") => {}
+            _ if origin.process.starts_with("to-") => self.failures.observe(stage, origin, observation),
             _ => match event(stage, origin, observation) {
                 Some(event) if event.name == COMMITS => {
                     let (key, offset) = (key(event, "A."), field(event, "offset"));
@@ -227,6 +250,7 @@ impl Checker for MirrorChecker {
         let checkpoints: Vec<_> =
             checkpoints.remove(0).into_iter().map(|it| decode(it).expect("a checkpoint")).collect();
         self.check_safety(stage, &pairs, &checkpoints);
+        self.checkpoints.clone_from(&checkpoints);
         let mirrored = pairs.iter().filter(|(partition, _)| partition.topic.starts_with(A));
         mirrored.flat_map(|mirrored| GROUPS.map(|group| (group, mirrored))).find_map(
             |(group, (partition, pair))| {
@@ -235,5 +259,20 @@ impl Checker for MirrorChecker {
                 Some(format!("in {partition}, the group {group} {lack}"))
             },
         )
+    }
+
+    /// Only counts: the comparisons are repeated until the run has finished.
+    fn check(&mut self, stage: &mut Stage) {
+        let pairs = self.pairs(stage).expect("the run has waited for them");
+        stage.compared(COPY, pairs.values().map(|pair| pair.target.len()).sum());
+        stage.compared(OFFSET, self.checkpoints.len() + self.history.len());
+
+        let last: BTreeMap<_, _> =
+            self.checkpoints.iter().map(|last| ((&last.group, &last.partition), last)).collect();
+        for checkpoint in last.values() {
+            let (again, duplicates) =
+                pairs[&checkpoint.partition].rereads(checkpoint.upstream, checkpoint.downstream);
+            assert!(again == 0 || stage.waives(&MIRRORED_DUPLICATES, again <= 2 * duplicates));
+        }
     }
 }

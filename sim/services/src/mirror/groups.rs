@@ -16,7 +16,7 @@ use crate::support::within;
 /// At the end of each partition, somewhere before it, anywhere, and at offset 0.
 pub(super) const GROUPS: [&str; 4] = ["fast", "slow", ERRATIC, "idle"];
 /// The only group that also moves back.
-pub(super) const ERRATIC: &str = "erratic";
+const ERRATIC: &str = "erratic";
 /// The events for an offset in the source and in the target, with the fields `group`, `topic`, `partition` and `offset`.
 pub(super) const COMMITS: &str = "commits an offset";
 pub(super) const FOUND: &str = "has found an offset in the target";

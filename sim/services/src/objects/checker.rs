@@ -3,25 +3,22 @@
 use std::collections::BTreeMap;
 
 use klamm_connect_objects::model::Bucket;
-use klamm_service::{Event, Halt, Level};
-use klamm_sim_host::{CheckCode, Checker, Ending, External, Observation, Origin, Stage};
+use klamm_sim_host::{CheckCode, Checker, External, Observation, Origin, Stage};
 use klamm_wire::messages::Request;
 
 use super::TOPIC;
-use super::store::{ObjectStore, UNAVAILABLE};
-use crate::connect::operator::{COMPARED, FOUND_FAILED};
-use crate::support::ERROR;
+use super::store::ObjectStore;
+use crate::connect::failures::Failures;
+use crate::connect::operator::COMPARED;
 
 pub(super) const MISSING: CheckCode =
     CheckCode::new("MISSING", "a record whose offset is committed is in no object");
 pub(super) const REPEATED: CheckCode = CheckCode::new("REPEATED", "a record is in more than one object");
 
-/// Validation reaches the store, so a configuration may be refused for one of these reasons.
-const UNREACHABLE: [&str; 3] = [UNAVAILABLE, "the connection was lost", "the connection was refused"];
-
 #[derive(Debug)]
 pub(super) struct ObjectsChecker {
     store: External<ObjectStore>,
+    failures: Failures,
     records: i64,
     /// For each partition, the highest offset that a task has tried to commit.
     commits: Vec<i64>,
@@ -32,30 +29,19 @@ pub(super) struct ObjectsChecker {
 impl ObjectsChecker {
     pub(super) fn new(store: External<ObjectStore>, records: u32, partitions: u32) -> Self {
         let difference = Some("no worker has responded".into());
-        Self { store, records: records.into(), commits: vec![0; partitions as usize], difference }
+        Self {
+            store,
+            failures: Failures::default(),
+            records: records.into(),
+            commits: vec![0; partitions as usize],
+            difference,
+        }
     }
 
     /// The source writes to all partitions in turn.
     fn is_committed(&self, number: i64) -> bool {
         let partitions = self.commits.len() as i64;
         number / partitions < self.commits[(number % partitions) as usize]
-    }
-
-    fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
-        match event.name {
-            COMPARED => self.difference = event.text("difference").map(str::to_owned),
-            FOUND_FAILED => {
-                stage.violate(
-                    ERROR,
-                    origin,
-                    format!("a task has failed: {}", event.text("trace").unwrap_or_default()),
-                );
-            }
-            _ if event.level == Level::Error && &*origin.process == "operator" => {
-                on_error(stage, origin, event.text("reason").unwrap_or(event.name));
-            }
-            _ => {}
-        }
     }
 
     fn check_bucket(&self, stage: &mut Stage, bucket: &Bucket) {
@@ -79,17 +65,13 @@ impl ObjectsChecker {
     }
 }
 
-fn on_error(stage: &mut Stage, origin: &Origin, reason: &str) {
-    if !UNREACHABLE.iter().any(|text| reason.contains(text)) {
-        stage.violate(ERROR, origin, reason);
-    }
-}
-
 impl Checker for ObjectsChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        self.failures.observe(stage, origin, observation);
         match observation {
-            Observation::Event(event) => self.on_event(stage, origin, event),
-            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => on_error(stage, origin, reason),
+            Observation::Event(event) if event.name == COMPARED => {
+                self.difference = event.text("difference").map(str::to_owned)
+            }
             Observation::Request(Request::OffsetCommit(request)) => {
                 for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
                     let highest = &mut self.commits[partition.partition_index as usize];
@@ -107,6 +89,7 @@ impl Checker for ObjectsChecker {
     }
 
     fn check(&mut self, stage: &mut Stage) {
+        [MISSING, REPEATED].into_iter().for_each(|check| stage.compared(check, self.records as usize));
         self.check_bucket(stage, &self.store.state().final_bucket());
     }
 }

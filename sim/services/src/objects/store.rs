@@ -11,7 +11,7 @@ use klamm_service::{CallError, Rng};
 use klamm_sim_host::{Draw, Model, Origin};
 
 /// The text of the store's own errors.
-pub(super) const UNAVAILABLE: &str = "the object store is unavailable";
+const UNAVAILABLE: &str = "the object store is unavailable";
 /// No fault begins after this many requests.
 const FAULTY_REQUESTS: u32 = 400;
 

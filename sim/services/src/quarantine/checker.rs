@@ -34,6 +34,7 @@ impl Checker for QuarantineChecker {
             }
             Observation::Ended(Ending::Halted(Halt::Failed(_))) if stage.now() >= stage.faults_end() => {
                 self.aborts += 1;
+                stage.compared(CRASH_LOOP, 1);
                 // One start may have begun, without being counted, before the faults have ended.
                 if self.aborts > STARTS_MAX + 1 {
                     stage.violate(
@@ -44,6 +45,7 @@ impl Checker for QuarantineChecker {
                 }
             }
             Observation::Event(event) if event.name == LOOKED => {
+                stage.compared(INNOCENT, 1);
                 self.awaited = event.text("awaited").map(str::to_owned)
             }
             Observation::Event(event) if event.name == FOUND_QUARANTINED => {

@@ -20,7 +20,7 @@ pub(super) const SHARED: &str = "shared-";
 /// Schemas in shared subjects have numbers below this one.
 const SHARED_SCHEMAS: u64 = 540;
 
-pub(super) fn instance_name(index: u32) -> String {
+pub(crate) fn instance_name(index: u32) -> String {
     format!("registry-{index}")
 }
 
@@ -109,7 +109,10 @@ impl HttpClient {
             event.with("writer", instance_name(write.instance))
         };
         match (step, head.status) {
-            (_, StatusCode::INTERNAL_SERVER_ERROR) | (Step::Register(..), StatusCode::CONFLICT) => {}
+            (_, StatusCode::INTERNAL_SERVER_ERROR) => {}
+            (Step::Register(subject, number), StatusCode::CONFLICT) => {
+                cx.observe(Event::debug("refused").with("subject", subject).with("schema", number));
+            }
             (Step::Register(subject, number), StatusCode::OK) => {
                 let write = Acknowledged { instance, subject, version: field("version"), id: field("id") };
                 let event =
@@ -125,9 +128,8 @@ impl HttpClient {
                 cx.observe(missed(&write))
             }
             (Step::ReadLatest(write), StatusCode::OK) => {
-                let may_be_stale = head.headers.contains_key(WARNING) && instance != write.instance;
-                if field("version") < write.version && !may_be_stale {
-                    cx.observe(missed(&write));
+                if field("version") < write.version {
+                    cx.observe(missed(&write).with("warnings", head.headers.get_all(WARNING).iter().count()));
                 }
                 report_read(cx, field("id"), body);
             }

@@ -12,12 +12,17 @@ use klamm_sim::workload::Activity;
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Process, Stage, Topic, Workload, host};
 
 use crate::support::{ERROR, start_time};
-use checker::{ID, LEVEL, MISSING, REISSUED, RegistryChecker, TOPIC, UNSEEN};
-use client::{HttpClient, instance_name};
+pub(crate) use checker::is_misleading;
+use checker::{ID, LEVEL, MISSING, REFUSED, REISSUED, RegistryChecker, TOPIC, UNSEEN};
+use client::HttpClient;
+pub(crate) use client::instance_name;
+
+pub(crate) const ALWAYS_TRANSITIVE: Bug =
+    Bug::new("always-transitive", "the default level compares a schema with all versions");
 
 macro_rules! bugs {
     ($($flaw:ident $name:literal $description:literal,)*) => {
-        const BUGS: &[Bug] = &[$(Bug::new($name, $description)),*];
+        const BUGS: &[Bug] = &[$(Bug::new($name, $description),)* ALWAYS_TRANSITIVE];
         const FLAWS: &[RegistryFlaw] = &[$(RegistryFlaw::$flaw),*];
     };
 }
@@ -45,7 +50,7 @@ impl Workload for Registries {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[ID, REISSUED, MISSING, LEVEL, UNSEEN, ERROR]
+        &[ID, REISSUED, MISSING, LEVEL, REFUSED, UNSEEN, ERROR]
     }
 
     fn bugs(&self) -> &[Bug] {
@@ -73,20 +78,11 @@ impl Workload for Registries {
         let mut config = RegistryConfig::default();
         config.flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| *flaw);
         let is_transitive = stage.draw().between(0, 3) == 0;
-        if is_transitive {
+        if is_transitive || stage.has_bug(ALWAYS_TRANSITIVE.name) {
             config.compatibility = CompatibilityLevel::FullTransitive;
         }
-        config.session_timeout_ms = stage.draw().between(600, 2_000);
-        config.rebalance_timeout_ms = 2_000;
-        config.read_timeout_ms = stage.draw().between(100, 1_000);
-        config.request_timeout_ms = stage.draw().between(1_500, 6_000);
-        let (instances, mut processes) = (stage.draw().between(2, 3), Vec::new());
-        for index in 0..instances {
-            let mut config = config.clone();
-            config.is_eligible = index < 2 || stage.draw().between(0, 1) == 0;
-            let process = Process::new(instance_name(index), move |cx| Registry::new(cx, config.clone()));
-            processes.push(process.listening().starting_at(start_time(stage, index)));
-        }
+        let mut processes = instances(stage, config);
+        let instances = processes.len() as u32;
         let pause_ms = *stage.draw().random.pick(&[100, 300, 600]);
         for index in 0..stage.draw().records(3, 5) {
             let create = move |_: &mut klamm_service::Cx<'_, ()>| HttpClient::new(index, instances, pause_ms);
@@ -94,4 +90,21 @@ impl Workload for Registries {
         }
         host(stage, processes, RegistryChecker::new(instances, is_transitive))
     }
+}
+
+/// Two or three instances, with timeouts that faults often outlast.
+pub(crate) fn instances(stage: &mut Stage, mut config: RegistryConfig) -> Vec<Process> {
+    config.session_timeout_ms = stage.draw().between(600, 2_000);
+    config.rebalance_timeout_ms = 2_000;
+    config.read_timeout_ms = stage.draw().between(100, 1_000);
+    config.request_timeout_ms = stage.draw().between(1_500, 6_000);
+
+    let mut processes = Vec::new();
+    for index in 0..stage.draw().between(2, 3) {
+        let mut config = config.clone();
+        config.is_eligible = index < 2 || stage.draw().between(0, 1) == 0;
+        let process = Process::new(instance_name(index), move |cx| Registry::new(cx, config.clone()));
+        processes.push(process.listening().starting_at(start_time(stage, index)));
+    }
+    processes
 }

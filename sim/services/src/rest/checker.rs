@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event, Str};
+use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, Str};
+use klamm_sim_host::waivers::{LATE_REQUEST, LOST_POLL, STALE_READ, UNKNOWN_OFFSET};
 use klamm_sim_host::{Checker, Observation, Origin, Stage, committed_records};
 use klamm_wire::messages::{OffsetCommitRequest, Request, Response};
 
-use super::{COMMIT, NAME, READERS, RECORD, TOPIC};
+use super::causes::Causes;
+use super::{COMMIT, NAME, READERS, RECORD, SKIP, TOPIC};
+use crate::routes::Routes;
 use crate::support::{event, field};
 
 /// The commits of one group for one partition. A reader's offsets never decrease.
@@ -19,8 +22,10 @@ struct Commits {
     open: BTreeMap<i64, u32>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct RestChecker {
+    routes: Routes,
+    causes: Causes,
     /// The number, the partition and the offset of each record that a client has heard of.
     records: BTreeSet<(i64, i64, i64)>,
     commits: BTreeMap<(Str, i64), Commits>,
@@ -33,6 +38,30 @@ pub(super) struct RestChecker {
 }
 
 impl RestChecker {
+    pub(super) fn new(stage: &mut Stage) -> Self {
+        let (causes, records, commits, stale, created, ended) = Default::default();
+        Self {
+            routes: Routes::declare(stage, klamm_rest::routes()),
+            causes,
+            records,
+            commits,
+            stale,
+            created,
+            ended,
+        }
+    }
+
+    fn on_gap(&self, stage: &mut Stage, group: &Str, event: &Event) {
+        let partition = field(event, "partition");
+        let is_waived = |offset: i64| {
+            stage.waives(&LOST_POLL, self.causes.served.contains(&(group.clone(), partition, offset)))
+        };
+        if let Some(offset) = (field(event, "from")..field(event, "to")).find(|offset| !is_waived(*offset)) {
+            let sentence = format!("a poll has passed offset {offset}, which no proxy has returned");
+            stage.violate(SKIP, format!("{group} on {TOPIC}-{partition}"), sentence);
+        }
+    }
+
     fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
         let text = |key| Str::from(event.text(key).unwrap_or_default());
         match event.name {
@@ -43,6 +72,7 @@ impl RestChecker {
                     field(event, "offset"),
                 ))
             }
+            "gap" => self.on_gap(stage, &text("group"), event),
             "commit acknowledged" | "commit unknown" | "committed offset" => {
                 self.on_offset(stage, text("group"), event)
             }
@@ -50,6 +80,7 @@ impl RestChecker {
                 _ = self.ended.insert(text("claim"))
             }
             "consumer instance created" if !self.ended.contains(&text("claim")) => {
+                stage.compared(NAME, 1);
                 let earlier = self.created.insert(text("group"), text("claim"));
                 if let Some(earlier) = earlier.filter(|claim| !self.ended.contains(claim)) {
                     stage.violate(
@@ -66,8 +97,10 @@ impl RestChecker {
     fn on_offset(&mut self, stage: &mut Stage, group: Str, event: &Event) {
         let (partition, offset) = (field(event, "partition"), field(event, "offset"));
         let commits = self.commits.entry((group.clone(), partition)).or_default();
-        let is_explained =
-            commits.open.get(&offset).is_some_and(|count| *count > 0) || self.stale.contains(&group);
+        stage.compared(COMMIT, usize::from(event.name != "commit unknown"));
+        let (is_open, is_stale) =
+            (commits.open.get(&offset).is_some_and(|count| *count > 0), self.stale.contains(&group));
+        let is_waived = || stage.waives(&LATE_REQUEST, is_open) || stage.waives(&STALE_READ, is_stale);
         let sentence = match (event.name, commits.acknowledged) {
             ("commit unknown", _) => return *commits.open.entry(offset).or_default() += 1,
             ("commit acknowledged", _) if commits.confirmed.contains(&offset) => {
@@ -76,7 +109,7 @@ impl RestChecker {
             ("commit acknowledged", _) => {
                 format!("offset {offset} was acknowledged, but no coordinator has confirmed it")
             }
-            (_, Some(last)) if offset != last && !is_explained => {
+            (_, Some(last)) if offset != last && !is_waived() => {
                 format!("offset {last} was acknowledged, but {offset} is committed")
             }
             _ => return,
@@ -96,8 +129,20 @@ impl RestChecker {
 }
 
 impl Checker for RestChecker {
-    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+    fn observe_task(
+        &mut self,
+        stage: &mut Stage,
+        origin: &Origin,
+        task: usize,
+        observation: Observation<'_>,
+    ) {
+        self.causes.observe(origin, task, observation);
         match observation {
+            Observation::HttpSent(_, HttpEffect::Request(head, _))
+                if !origin.process.starts_with("proxy") =>
+            {
+                self.routes.count(stage, head)
+            }
             Observation::Request(Request::OffsetCommit(request)) => self.on_commit(request, false),
             Observation::Response {
                 request: Request::OffsetCommit(request),
@@ -142,6 +187,8 @@ impl Checker for RestChecker {
     }
 
     fn check(&mut self, stage: &mut Stage) {
+        stage.compared(RECORD, self.records.len());
+        stage.compared(SKIP, self.causes.served.len());
         let mut places = BTreeMap::new();
         for record in committed_records(stage, DEFAULT_CLUSTER, TOPIC).expect("the run has waited for them") {
             let number = record.number().expect("the writers send numbers").cast_signed();
@@ -154,9 +201,10 @@ impl Checker for RestChecker {
             }
         }
         for (number, partition, offset) in &self.records {
-            // A broker that recognises a duplicate may not know its offset any more.
-            let is_there =
-                |place: &(i64, i64)| place.0 == *partition && (place.1 == *offset || *offset == -1);
+            let is_waived = || {
+                stage.waives(&UNKNOWN_OFFSET, *offset == -1 && self.causes.without_offset.contains(number))
+            };
+            let is_there = |place: &(i64, i64)| place.0 == *partition && (place.1 == *offset || is_waived());
             if !places.get(number).is_some_and(is_there) {
                 let sentence = format!(
                     "a proxy reported record {number} at offset {offset}, where the log does not have it"

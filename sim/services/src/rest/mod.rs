@@ -1,5 +1,6 @@
 //! Two or three REST proxies, and HTTP clients that send each request to any of them.
 
+mod causes;
 mod checker;
 mod http;
 mod reader;
@@ -26,17 +27,20 @@ const RECORD: CheckCode = CheckCode::new(
 );
 const COMMIT: CheckCode =
     CheckCode::new("COMMIT", "an offset whose commit a proxy acknowledged is not committed");
+const SKIP: CheckCode = CheckCode::new("SKIP", "a record was skipped");
 const NAME: CheckCode = CheckCode::new("NAME", "two proxies own a consumer instance of the same name");
 
-const BUGS: [Bug; 3] = [
+const BUGS: [Bug; 4] = [
     Bug::new("offset-within-request", "a proxy computes offsets as if each request had its own batch"),
     Bug::new("commit-not-awaited", "a proxy acknowledges a commit before the coordinator has"),
     Bug::new(
         "claim-not-awaited",
         "a proxy creates a consumer instance without reading the claims to its name",
     ),
+    Bug::new("rest-of-page-dropped", "a proxy drops the records that do not fit into the response of a poll"),
 ];
-const FLAWS: [Flaw; 3] = [Flaw::OffsetWithinRequest, Flaw::CommitNotAwaited, Flaw::ClaimNotAwaited];
+const FLAWS: [Flaw; 4] =
+    [Flaw::OffsetWithinRequest, Flaw::CommitNotAwaited, Flaw::ClaimNotAwaited, Flaw::RestOfPageDropped];
 
 pub(crate) struct Rest;
 
@@ -50,7 +54,7 @@ impl Workload for Rest {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[RECORD, COMMIT, NAME, ERROR]
+        &[RECORD, SKIP, COMMIT, NAME, ERROR]
     }
 
     fn bugs(&self) -> &[Bug] {
@@ -83,7 +87,8 @@ impl Workload for Rest {
             let rival = move |_: &mut Cx<'_, ()>| Reader::new("rivals", Role::Rival, proxies, partitions);
             processes.push(Process::new(format!("rival-{index}"), rival).without_faults().awaited());
         }
-        host(stage, processes, RestChecker::default())
+        let checker = RestChecker::new(stage);
+        host(stage, processes, checker)
     }
 }
 

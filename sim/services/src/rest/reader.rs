@@ -117,7 +117,8 @@ impl Reader {
             cx.observe(event.with("partition", partition).with("offset", offset));
             let next = &mut self.next[partition as usize];
             if offset > *next {
-                // A delayed request has taken the records between.
+                let gap = Event::debug("gap").with("group", self.group).with("partition", partition);
+                cx.observe(gap.with("from", *next).with("to", offset));
                 return Step::Delete;
             }
             if offset == *next {

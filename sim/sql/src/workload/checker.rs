@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use klamm_service::{Bytes, DEFAULT_CLUSTER, Event};
+use klamm_sim_host::waivers::ZOMBIE_WRITE;
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, Time, committed_records};
 use klamm_streams_core::BytesRecord;
+use klamm_streams_sim::Zombies;
 use serde_json::json;
 
 use super::History;
-use super::pipeline::{self, LATE, Pipeline, Results, TOTALS};
+use super::pipeline::{self, INPUT, LATE, Pipeline, Results, TOTALS};
 use super::poison::Failures;
 use crate::servers::{self, Health};
 use crate::shared::Shared;
@@ -52,6 +54,7 @@ pub(super) struct SqlChecker {
     servers: u32,
     history: Shared<History>,
     health: Health,
+    zombies: Zombies,
     poison_failures: Failures,
     look_at: Time,
     /// The outcome of the last look, and since when it has been the same.
@@ -66,6 +69,17 @@ impl Checker for SqlChecker {
         let mut history = self.history.lock();
         history.is_healed = stage.is_healed();
         history.sent += usize::from(matches!(observation, Observation::Event(Event { name: "sent", .. })));
+    }
+
+    fn observe_task(
+        &mut self,
+        stage: &mut Stage,
+        origin: &Origin,
+        task: usize,
+        observation: Observation<'_>,
+    ) {
+        self.zombies.observe(stage, origin, task, observation);
+        self.observe(stage, origin, observation);
     }
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
@@ -88,12 +102,20 @@ impl Checker for SqlChecker {
     }
 
     fn check(&mut self, stage: &mut Stage) {
+        let history = self.history.lock();
+        stage.compared(CATALOG, history.catalogs.len());
+        stage.compared(LOST, history.created.len() + history.dropped.len());
+        stage.compared(RESULT, self.expected.iter().map(Vec::len).sum());
         if !self.pipeline.is_exactly_once {
-            return;
+            // The scans have passed. This counts their waivers.
+            let waives = |has_cause| stage.waives(&ZOMBIE_WRITE, has_cause);
+            return (0..self.servers).for_each(|server| _ = self.check_scan(stage, &history, server, waives));
         }
+
+        stage.compared(UNCOMMITTED, history.pulled.len());
         let row = |record: &BytesRecord| json!([text(&record.key), pipeline::value(record)]).to_string();
         let committed: BTreeSet<String> = records(stage, TOTALS).iter().map(row).collect();
-        if let Some(row) = self.history.lock().pulled.difference(&committed).next() {
+        if let Some(row) = history.pulled.difference(&committed).next() {
             stage.violate(
                 UNCOMMITTED,
                 TOTALS,
@@ -112,6 +134,7 @@ impl SqlChecker {
             servers,
             history,
             health: Health::default(),
+            zombies: Zombies::default(),
             poison_failures: Failures::default(),
             look_at: Time::default(),
             latest,
@@ -136,7 +159,8 @@ impl SqlChecker {
             }
             compare(sink, &expected, &actual)?;
         }
-        (0..self.servers).try_for_each(|server| self.check_scan(&history, server))
+        (0..self.servers)
+            .try_for_each(|server| self.check_scan(stage, &history, server, |has_cause| has_cause))
     }
 
     fn check_catalogs(&self, History { catalogs, created, dropped, .. }: &History) -> Result<(), Problem> {
@@ -159,15 +183,31 @@ impl SqlChecker {
         }
     }
 
-    fn check_scan(&self, history: &History, server: u32) -> Result<(), Problem> {
+    fn check_scan(
+        &self,
+        stage: &Stage,
+        history: &History,
+        server: u32,
+        waives: impl Fn(bool) -> bool,
+    ) -> Result<(), Problem> {
         let (mut expected, mut actual) = (self.pipeline.results(TOTALS, &self.expected[0]), Results::new());
         for row in history.scans.get(&server).into_iter().flatten() {
             let key = row[0].as_str().map(|key| key.to_owned().into());
             actual.entry(key).or_default().push(self.pipeline.fixed_part(row[1].clone()));
         }
-        if !self.pipeline.is_exactly_once {
-            // A zombie may have written an old row to the changelog, so only the keys are certain.
-            expected.values_mut().chain(actual.values_mut()).for_each(Vec::clear);
+        // A row that a zombie has written to the changelog is one that the table has had.
+        let written = committed_records(stage, DEFAULT_CLUSTER, INPUT).unwrap_or_default();
+        for (key, rows) in actual.iter().filter(|_| !self.pipeline.is_exactly_once) {
+            let is_old = |record: &BytesRecord| {
+                record.key == *key && *rows == [self.pipeline.fixed_part(pipeline::value(record))]
+            };
+            let has_zombie = |partition| self.zombies.have_written(partition, |topic| topic.contains(TOTALS));
+            let partition = written.iter().find(|record| record.key == *key).map(|record| record.partition);
+            if expected.get(key) != Some(rows)
+                && waives(partition.is_some_and(has_zombie) && self.expected[0].iter().any(is_old))
+            {
+                expected.insert(key.clone(), rows.clone());
+            }
         }
         compare(&format!("a scan at {}", servers::name(server)), &expected, &actual)
     }

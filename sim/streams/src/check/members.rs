@@ -76,6 +76,7 @@ impl Members {
     fn check(&self, stage: &mut Stage) {
         let (now, mut owners) = (stage.now(), BTreeMap::new());
         for (thread, member) in self.members.iter().filter(|(_, member)| member.session.is_valid(now)) {
+            stage.compared(OWNER, member.tasks.len());
             for task in member.tasks.keys() {
                 if let Some(other) = owners.insert(task, thread) {
                     let sentence =

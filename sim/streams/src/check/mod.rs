@@ -10,12 +10,14 @@ mod logs;
 mod members;
 mod replay;
 mod stores;
+mod zombies;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use klamm_common::types::TopicPartition;
 use klamm_service::{Event, Halt, Level, Str};
+use klamm_sim_host::waivers::ZOMBIE_WRITE;
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, Time};
 use klamm_streams_core::{Plan, Subtopology};
 use klamm_streams_runtime::{Guarantee, TaskId, ThreadConfig};
@@ -25,6 +27,7 @@ pub use expect::Expect;
 pub(crate) use expect::{Comparison, no_item_is_lost};
 pub use logs::committed_offsets;
 pub(crate) use stores::StateCopy;
+pub use zombies::Zombies;
 
 use crate::application::Application;
 use crate::instance::Board;
@@ -38,7 +41,7 @@ const REPLAY: CheckCode = CheckCode::new(
 );
 const RESULT: CheckCode =
     CheckCode::new("RESULT", "an output topic lacks a record or a final value of a fault-free run");
-const STORE: CheckCode = CheckCode::new("STORE", "under exactly-once, a store differs from its changelog");
+const STORE: CheckCode = CheckCode::new("STORE", "a store differs from its changelog");
 const OWNER: CheckCode =
     CheckCode::new("OWNER", "a task is active on two members that both have a valid session");
 const ERROR: CheckCode =
@@ -71,6 +74,7 @@ pub(crate) struct StreamsChecker {
     /// The processes that write the topics of global stores, until they have finished.
     global_sources: BTreeSet<Str>,
     members: Members,
+    zombies: Zombies,
     logs: Logs,
     /// When to look again, and what was unfinished at the last look.
     next_look: (Time, String),
@@ -110,6 +114,7 @@ impl Checker for StreamsChecker {
         }
         self.logs.save_purged(stage);
         self.maybe_start_instances(stage);
+        self.zombies.observe(stage, origin, task, observation);
         self.members.observe(stage, Thread(origin.clone(), task), observation);
     }
 
@@ -136,6 +141,7 @@ impl StreamsChecker {
             board,
             global_sources,
             members: Members::default(),
+            zombies: Zombies::default(),
             logs: Logs::default(),
             next_look: Default::default(),
             differs_since: None,
@@ -211,20 +217,35 @@ impl StreamsChecker {
         Ok(())
     }
 
-    fn judge(&self, stage: &Stage, copies: &[StateCopy]) -> Result<(), (CheckCode, Problem)> {
-        // Under at-least-once nothing stops a zombie from writing to a changelog, so a store can legally differ from it.
-        if self.config.guarantee == Guarantee::ExactlyOnce {
-            for (subtopology, task) in self.tasks() {
-                let mut copies = copies.iter().filter(|copy| copy.task == task);
-                copies
-                    .try_for_each(|copy| stores::check(subtopology, copy, &self.logs))
-                    .map_err(|it| (STORE, it))?;
-            }
-            if self.application.is_replayed {
-                self.check_replay(stage).map_err(|problem| (REPLAY, problem))?;
+    fn judge(&self, stage: &mut Stage, copies: &[StateCopy]) -> Result<(), (CheckCode, Problem)> {
+        let (is_exactly_once, mut by_zombies) = (self.config.guarantee == Guarantee::ExactlyOnce, Vec::new());
+        for (subtopology, task) in self.tasks() {
+            let is_own = |topic: &str| subtopology.stores.iter().any(|store| *store.topic == *topic);
+            let has_zombie = !is_exactly_once && self.zombies.have_written(task.partition, is_own);
+            for copy in copies.iter().filter(|copy| copy.task == task) {
+                match stores::check(subtopology, copy, &self.logs) {
+                    Err(problem) if has_zombie => by_zombies.push(problem),
+                    result => result.map_err(|problem| (STORE, problem))?,
+                }
             }
         }
-        self.check_expectations().map_err(|problem| (RESULT, problem))
+
+        let is_replayed = is_exactly_once && self.application.is_replayed;
+        if is_replayed {
+            self.check_replay(stage).map_err(|problem| (REPLAY, problem))?;
+        }
+        self.check_expectations().map_err(|problem| (RESULT, problem))?;
+
+        // The run is judged until it passes, so only that time counts.
+        let records = |topic: &Str| self.logs.entries(topic).count();
+        let replayed = self.topics(stage).iter().filter(|_| is_replayed).map(records).sum();
+        stage.compared(REPLAY, replayed);
+        stage.compared(RESULT, self.application.comparisons.iter().map(|(topic, _)| records(topic)).sum());
+        stage.compared(STORE, copies.iter().map(|copy| copy.row_count()).sum());
+        by_zombies
+            .into_iter()
+            .find(|_| !stage.waives(&ZOMBIE_WRITE, true))
+            .map_or(Ok(()), |problem| Err((STORE, problem)))
     }
 
     fn check_replay(&self, stage: &Stage) -> Result<(), Problem> {

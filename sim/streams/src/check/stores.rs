@@ -25,6 +25,10 @@ impl StateCopy {
     pub(crate) fn new(process: &Str, id: TaskId, is_active: bool, task: &Task, disk: &dyn Store) -> Self {
         Self { task: id, is_active, process: process.clone(), rows: rows(task, disk) }
     }
+
+    pub(super) fn row_count(&self) -> usize {
+        self.rows.len()
+    }
 }
 
 /// An entry of a store.

@@ -28,6 +28,12 @@ pub(crate) struct Endpoint {
     pub(super) bodies: (&'static str, &'static str),
 }
 
+/// The method and the path template of each endpoint, for the simulator.
+#[doc(hidden)]
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ENDPOINTS.iter().map(|endpoint| (endpoint.method, endpoint.path))
+}
+
 macro_rules! endpoints {
     ($(
         $method:ident $path:literal [$($query:ident)*] => $access:ident $handler:path,

@@ -16,6 +16,7 @@ mod submission;
 mod tests;
 
 pub(crate) use call::{Call, Sources};
+pub use endpoints::routes;
 pub(crate) use endpoints::{Endpoint, route};
 pub(crate) use request::{Access, Request};
 pub(crate) use response::Response;

@@ -118,7 +118,9 @@ impl Proxy {
         };
         let filled = instance.poll.map_or(Ok(0), |poll| page.fill(cx, &records, poll.bytes_max));
         let rest = records.split_off(*filled.as_ref().unwrap_or(&0));
-        instance.consumer.with(cx, |consumer, now, _| consumer.put_back(now, rest));
+        if !self.config.has_flaw(crate::Flaw::RestOfPageDropped) {
+            instance.consumer.with(cx, |consumer, now, _| consumer.put_back(now, rest));
+        }
         let Some(poll) = &mut instance.poll else { return };
         let (request, response) = (poll.request, respond(page.format, page.out));
         match filled {

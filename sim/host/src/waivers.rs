@@ -1,0 +1,45 @@
+//! The exceptions to the checks of the built-in workloads. `docs/simulate/workloads.md` lists them, and a test compares the two.
+//!
+//! A checker passes one to [`Stage::waives`](crate::Stage::waives) only after it has found a violation.
+
+use klamm_sim::checkers::Check;
+use klamm_sim::waivers::Waiver;
+
+macro_rules! waivers {
+    ($($constant:ident $name:literal $contract:literal;)*) => {
+        $(
+            #[doc = $contract]
+            pub const $constant: Waiver = Waiver { name: $name, checks: &[Check::Own], contract: $contract };
+        )*
+
+        /// All of them.
+        pub const ALL: &[Waiver] = &[$($constant),*];
+    };
+}
+
+waivers! {
+    LOST_POLL "lost-poll"
+        "A REST consumer can miss the records that a proxy has put into a response which the client did not process.";
+    UNKNOWN_OFFSET "unknown-offset"
+        "A REST proxy reports the offset -1 for a record that a broker has recognised as a duplicate without knowing \
+        its offset.";
+    STALE_READ "stale-read"
+        "A service can return old state if it marks the response as stale, or if a deposed broker or coordinator has \
+        answered it.";
+    CACHED_SCHEMA "cached-schema"
+        "A registry can return a schema by its id just after another instance has deleted it permanently.";
+    LATE_REQUEST "late-request"
+        "A request whose outcome its sender never learned can take effect after later requests.";
+    REFUSED_TASK "refused-task"
+        "A Connect task fails if a broker has fenced its transactional id, or has too few brokers for its new topic.";
+    FAILED_VALIDATION "failed-validation"
+        "A configuration is refused if a call to its external system fails during the validation.";
+    LOST_SLOT "lost-slot"
+        "The changes after the committed offset are not captured if the replication slot is dropped.";
+    ZOMBIE_WRITE "zombie-write"
+        "Without transactions, a task that has been replaced can write an old value after its successor has started.";
+    MIRRORED_DUPLICATES "mirrored-duplicates"
+        "A translated offset before `n` duplicates makes a consumer read up to `2n` records again.";
+    PLACED_DURING_REMOVAL "placed-during-removal"
+        "A partition that is created while a broker is being removed can get a replica on it.";
+}

@@ -1,0 +1,98 @@
+//! Judges the errors of workers and of their operator. Each needs a cause that has touched the same task or request.
+
+use std::collections::BTreeMap;
+
+use klamm_service::{Event, Halt, Level, Str};
+use klamm_sim_host::waivers::{FAILED_VALIDATION, REFUSED_TASK};
+use klamm_sim_host::{Ending, Observation, Origin, Stage, Time};
+use klamm_wire::ErrorCode;
+use klamm_wire::messages::{Request, Response};
+
+use super::operator::{REFUSED, REQUEST_TIMEOUT_MS};
+use crate::support::ERROR;
+
+/// The event of a worker, with the fields `connector`, `task` and `reason`.
+pub(crate) const HAS_FAILED: &str = "a connector or task has failed";
+
+/// What a producer gets after its successor has started, or after its transaction has timed out.
+const FENCING: [ErrorCode; 2] = [ErrorCode::PRODUCER_FENCED, ErrorCode::INVALID_PRODUCER_EPOCH];
+
+#[derive(Debug, Default)]
+pub(crate) struct Failures {
+    /// The refusals of each worker that have not explained a failure yet, with the transactional id if they concern one.
+    refusals: BTreeMap<Origin, Vec<(Option<Str>, ErrorCode)>>,
+    last_failed_call: Option<Time>,
+    disturbances: u64,
+}
+
+impl Failures {
+    pub(crate) fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        match observation {
+            Observation::Response { request, response, .. } => {
+                if let Some(refusal) = refusal(request, response) {
+                    self.refusals.entry(origin.clone()).or_default().push(refusal);
+                }
+            }
+            Observation::CallFailed(_) => self.last_failed_call = Some(stage.now()),
+            Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
+                stage.violate(ERROR, origin, &**reason)
+            }
+            Observation::Event(event)
+                if event.level == Level::Error && !self.is_waived(stage, origin, event) =>
+            {
+                stage.violate(ERROR, origin, event.to_string());
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes note of how often the model of an external system has itself failed calls or broken connections.
+    pub(crate) fn on_disturbances(&mut self, stage: &Stage, count: u64) {
+        if std::mem::replace(&mut self.disturbances, count) < count {
+            self.last_failed_call = Some(stage.now());
+        }
+    }
+
+    fn is_waived(&mut self, stage: &Stage, origin: &Origin, event: &Event) -> bool {
+        if event.name == REFUSED {
+            let is_recent = |time: Time| stage.now() <= time.after_ms(REQUEST_TIMEOUT_MS);
+            return stage.waives(&FAILED_VALIDATION, self.last_failed_call.is_some_and(is_recent));
+        }
+
+        let text = |key| event.text(key).unwrap_or_default();
+        let task = format!("-{}-{}", text("connector"), event.integer("task").unwrap_or(-1));
+        let explains = |(id, code): &(Option<Str>, ErrorCode)| match id {
+            Some(id) => {
+                id.ends_with(&task) && FENCING.iter().any(|code| text("reason").contains(&code.to_string()))
+            }
+            None => text("reason").contains(&code.to_string()),
+        };
+        let refusals = self.refusals.entry(origin.clone()).or_default();
+        let cause = refusals.iter().position(explains).map(|index| refusals.remove(index));
+        stage.waives(&REFUSED_TASK, event.name == HAS_FAILED && cause.is_some())
+    }
+}
+
+fn refusal(request: &Request, response: &Response) -> Option<(Option<Str>, ErrorCode)> {
+    let (id, code) = match (request, response) {
+        (Request::EndTxn(request), Response::EndTxn(response)) => {
+            (Some(&request.transactional_id), response.error_code)
+        }
+        (Request::InitProducerId(request), Response::InitProducerId(response)) => {
+            (request.transactional_id.as_ref(), response.error_code)
+        }
+        (Request::Produce(request), Response::Produce(response)) => {
+            let mut partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);
+            (
+                request.transactional_id.as_ref(),
+                partitions.find(|partition| FENCING.contains(&partition.error_code))?.error_code,
+            )
+        }
+        (_, Response::CreateTopics(response)) => {
+            let code = ErrorCode::INVALID_REPLICATION_FACTOR;
+            return response.topics.iter().any(|topic| topic.error_code == code).then_some((None, code));
+        }
+        _ => return None,
+    };
+    id.filter(|_| FENCING.contains(&code)).map(|id| (Some(id.clone()), code))
+}
