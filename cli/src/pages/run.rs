@@ -5,6 +5,7 @@ use klamm_reports::{Again, Answer, Nanos, Strike};
 use klamm_sim::ledger::RecordCounts;
 use klamm_sim::run::{AUDIT_LINE, Outcome};
 use klamm_sim::trace::Trace;
+use klamm_sim::workload::EXAMPLE_PREFIX;
 
 use super::explain::{explain, is_network_step};
 use super::{finding, replicas, scene, strike};
@@ -49,6 +50,8 @@ pub(crate) fn page(subject: Subject, outcome: &Outcome) -> String {
         work if work.is_empty() => results(&outcome.counts),
         work => vec![("Workload".to_owned(), work.to_string())],
     };
+    let examples = trace.lines().filter_map(|line| line.text.strip_prefix(EXAMPLE_PREFIX));
+    explanation.results.extend(examples.map(|text| ("Example".to_owned(), text.to_owned())));
     explanation.title = explained.title.to_owned();
     explanation.chain = explained.steps;
     let losses =

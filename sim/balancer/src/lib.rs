@@ -71,18 +71,7 @@ impl Workload for Balancing {
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         let records = stage.draw().records(20, 40);
         let mut processes = vec![Source::new(TOPIC, records).process(stage)];
-        for index in 0..BALANCERS {
-            let config = draw_config(stage);
-            let lasts_ms = u64::from(config.lease_ms) * 3 / 2;
-            let process =
-                Process::new(format!("balancer-{index}"), move |cx| Balancer::new(cx, config.clone()))
-                    .listening();
-            // An executor that pauses for longer than its lease is replaced, and wakes up as a zombie.
-            let from = Time::default().after_ms(stage.draw().between(0, 6_000).into());
-            processes.push(
-                process.paused(from, lasts_ms, |it| matches!(it, Request::AlterPartitionReassignments(_))),
-            );
-        }
+        processes.extend((0..BALANCERS).map(|index| balancer(stage, index)));
         let script = draw_script(stage);
         let checker = BalanceChecker::new(script.drained);
         processes.push(
@@ -90,6 +79,19 @@ impl Workload for Balancing {
         );
         host(stage, processes, checker)
     }
+}
+
+/// The process `balancer-INDEX`.
+#[doc(hidden)]
+pub fn balancer(stage: &mut Stage, index: u32) -> Process {
+    let config = draw_config(stage);
+    let lasts_ms = u64::from(config.lease_ms) * 3 / 2;
+    let process =
+        Process::new(format!("balancer-{index}"), move |cx| Balancer::new(cx, config.clone())).listening();
+
+    // An executor that pauses for longer than its lease is replaced, and wakes up as a zombie.
+    let from = Time::default().after_ms(stage.draw().between(0, 6_000).into());
+    process.paused(from, lasts_ms, |request| matches!(request, Request::AlterPartitionReassignments(_)))
 }
 
 /// Short intervals, so that a run of some seconds reaches them.

@@ -10,6 +10,8 @@ mod built_in;
 mod cdc;
 #[cfg(feature = "connect")]
 mod connect;
+#[cfg(feature = "registry")]
+mod conversation;
 mod copier;
 mod groups;
 mod members;
@@ -18,6 +20,14 @@ mod mirror;
 #[cfg(feature = "connect")]
 mod objects;
 mod ownership;
+#[cfg(all(
+    feature = "registry",
+    feature = "rest",
+    feature = "connect",
+    feature = "sql",
+    feature = "balancer"
+))]
+mod platform;
 #[cfg(feature = "connect")]
 mod quarantine;
 mod reader;
@@ -28,6 +38,10 @@ mod rest;
 #[cfg(any(feature = "registry", feature = "rest"))]
 mod routes;
 mod shares;
+#[cfg(feature = "connect")]
+mod sinks;
+#[cfg(feature = "registry")]
+mod subjects;
 mod support;
 
 use std::sync::Arc;
@@ -67,5 +81,19 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         built_in(klamm_balancer_sim::Balancing),
         #[cfg(feature = "operator")]
         built_in(klamm_operator_sim::OperatorWorkload),
+        #[cfg(feature = "registry")]
+        built_in(subjects::Subjects),
+        #[cfg(feature = "connect")]
+        built_in(sinks::Sinks),
+        #[cfg(feature = "sql")]
+        built_in(klamm_sql_sim::Queries),
+        #[cfg(all(
+            feature = "registry",
+            feature = "rest",
+            feature = "connect",
+            feature = "sql",
+            feature = "balancer"
+        ))]
+        built_in(platform::Platform),
     ]
 }

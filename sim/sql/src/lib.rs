@@ -4,11 +4,16 @@
 
 #![forbid(unsafe_code)]
 
+mod client;
 mod files;
-mod servers;
+mod queries;
+#[doc(hidden)]
+pub mod servers;
 mod shared;
 mod workload;
 
 pub use files::simulate;
 pub use klamm_sim_host::Failure;
+#[doc(hidden)]
+pub use queries::Queries;
 pub use workload::Sql;

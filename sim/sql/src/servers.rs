@@ -11,12 +11,12 @@ use klamm_streams_sim::with_pause;
 pub(crate) const ERROR: CheckCode =
     CheckCode::new("ERROR", "a server, a query or a request has failed with an error that no fault explains");
 
-pub(crate) fn name(index: u32) -> String {
+pub fn name(index: u32) -> String {
     format!("sql-{index}")
 }
 
 /// Settings with intervals so short that a run of some seconds has many commits, timeouts and retries.
-pub(crate) fn draw_config(stage: &mut Stage) -> Config {
+pub fn draw_config(stage: &mut Stage) -> Config {
     let mut config = Config::default();
     // The settings of each query decide its guarantee.
     config.thread = klamm_streams_sim::draw_config(stage, Guarantee::AtLeastOnce);
@@ -29,7 +29,7 @@ pub(crate) fn draw_config(stage: &mut Stage) -> Config {
 }
 
 /// The first server starts at once, and the others within two seconds.
-pub(crate) fn processes(stage: &mut Stage, count: u32, config: &Config) -> Vec<Process> {
+pub fn processes(stage: &mut Stage, count: u32, config: &Config) -> Vec<Process> {
     let process = |index| {
         let config = config.clone();
         let process = Process::new(name(index), move |cx| Server::new(cx, config.clone()));
@@ -43,12 +43,12 @@ pub(crate) fn processes(stage: &mut Stage, count: u32, config: &Config) -> Vec<P
 
 /// Fails the run for errors, and keeps the last warning, which often explains why a run does not finish.
 #[derive(Debug, Default)]
-pub(crate) struct Health {
+pub struct Health {
     last_warning: Option<String>,
 }
 
 impl Health {
-    pub(crate) fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+    pub fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         match observation {
             Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
                 stage.violate(ERROR, origin, reason.to_string())
@@ -66,7 +66,7 @@ impl Health {
         }
     }
 
-    pub(crate) fn explain(&self, sentence: &str) -> String {
+    pub fn explain(&self, sentence: &str) -> String {
         format!("{sentence}{}", self.last_warning.as_deref().unwrap_or_default())
     }
 }

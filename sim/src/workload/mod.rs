@@ -34,6 +34,10 @@ use crate::random::Stream;
 /// The check that fails if a workload which counts its comparisons has made none: see [`Stage::require_comparisons`].
 const EMPTY: CheckCode = CheckCode::new("EMPTY", "the checks of the workload have compared nothing");
 
+/// Begins the line of [`Stage::show_example`] in a trace.
+#[doc(hidden)]
+pub const EXAMPLE_PREFIX: &str = ">> checker follows ";
+
 /// A kind of run. All methods are deterministic.
 pub trait Workload: Send + Sync {
     /// The name for `--workload`: lower-case letters, digits and hyphens.

@@ -335,7 +335,13 @@ impl Stage {
         }
     }
 
-    /// The same for a trace of all inputs and effects.
+    /// Describes one of the things that were checked, for the page of the run and its trace.
+    #[doc(hidden)]
+    pub fn show_example(&mut self, text: impl FnOnce() -> String) {
+        self.worlds[0].tell(|| format!("{}{}", super::EXAMPLE_PREFIX, text()));
+    }
+
+    /// As [`Self::trace`], for a trace of all inputs and effects.
     pub fn trace_detail(&mut self, endpoint: Endpoint, text: impl FnOnce() -> String) {
         if self.worlds[0].trace.as_ref().is_some_and(|trace| trace.detail == Detail::All) {
             self.trace(endpoint, text);

@@ -16,7 +16,7 @@ const CLIENTS: u8 = 3;
 
 /// What happens to the databases, apart from the connectors.
 #[derive(Clone, Debug)]
-pub(super) enum Step {
+pub(crate) enum Step {
     Source(Action),
     RestartTarget,
     /// Drops the slot as soon as a connector has advanced it, and perhaps creates it again.
@@ -26,9 +26,9 @@ pub(super) enum Step {
 }
 
 #[derive(Debug)]
-pub(super) struct Databases {
-    pub(super) source: Server,
-    pub(super) target: Database,
+pub(crate) struct Databases {
+    pub(crate) source: Server,
+    pub(crate) target: Database,
     /// The end of the log when the slot was dropped.
     pub(super) slot_lost_at: Option<Lsn>,
     /// The field of a [`Step::LoseSlot`] that has not taken effect yet.
@@ -74,7 +74,7 @@ impl Model for Databases {
 }
 
 /// The databases at the start, and the steps with their times. Every value that is written is unique.
-pub(super) fn plan(draw: &mut Draw, duration_ms: u32, loses_slot: bool) -> (Databases, Vec<(u32, Step)>) {
+pub(crate) fn plan(draw: &mut Draw, duration_ms: u32, loses_slot: bool) -> (Databases, Vec<(u32, Step)>) {
     let (ids, mut source) = (draw.records(10, 120), Server::new(SOURCE_HOST));
     source.act(&Action::Write(
         0,
@@ -127,7 +127,7 @@ fn random_step(draw: &mut Draw, ids: u32, number: i32) -> Step {
 }
 
 /// The process `clients`, which performs the steps one after the other.
-pub(super) fn process(steps: Vec<(u32, Step)>, databases: &External<Databases>) -> Process {
+pub(crate) fn process(steps: Vec<(u32, Step)>, databases: &External<Databases>) -> Process {
     let create =
         move |cx: &mut Cx<'_>| Clients { start: cx.now.monotonic, steps: steps.clone().into(), call: None };
     Process::with_model("clients", databases, create).without_faults().awaited()

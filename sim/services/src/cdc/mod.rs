@@ -1,9 +1,9 @@
 //! Change data capture: the PostgreSQL connector copies a changing table to a topic, and the JDBC sink copies the topic to a table.
 
 mod checker;
-mod clients;
-mod offsets;
-mod topic;
+pub(crate) mod clients;
+pub(crate) mod offsets;
+pub(crate) mod topic;
 
 use std::sync::Arc;
 
@@ -23,8 +23,8 @@ use crate::support::ERROR;
 use checker::{CHANGE, CdcChecker, GAP, SLOT, TABLE, TWICE};
 use clients::{SOURCE_HOST, TARGET_HOST};
 
-const TOPIC: &str = "db.public.items";
-const TARGET_TABLE: &str = "items";
+pub(crate) const TOPIC: &str = "db.public.items";
+pub(crate) const TARGET_TABLE: &str = "items";
 const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 
 /// The first ones are those of [`SOURCE_FLAWS`], and the others those of [`SINK_FLAWS`].
@@ -109,7 +109,7 @@ impl Workload for Cdc {
     }
 }
 
-fn source_config(is_exactly_once: bool) -> Config {
+pub(crate) fn source_config(is_exactly_once: bool) -> Config {
     config([
         ("name", "source"),
         ("connector.class", PostgresConnector::default().name()),
@@ -129,7 +129,7 @@ fn vary_source(draw: &mut Draw, source: &mut Config) {
     source.extend(config([("status.update.interval.ms", draw.random.pick(&[50, 300, 1_000]))]));
 }
 
-fn sink_config(draw: &mut Draw) -> Config {
+pub(crate) fn sink_config(draw: &mut Draw) -> Config {
     let url = format!("jdbc:postgresql://{TARGET_HOST}/db");
     config([
         ("name", "sink"),

@@ -14,15 +14,15 @@ use serde_json::Value;
 const KEY: &[u8] = br#"["source","#;
 
 #[derive(Debug, Default)]
-pub(super) struct Offsets {
+pub(crate) struct Offsets {
     /// The highest position up to which a committed offset covers all transactions.
-    pub(super) committed: Lsn,
+    pub(crate) committed: Lsn,
     /// That of the open transaction of each producer id and epoch.
     pending: BTreeMap<(i64, i16), Lsn>,
 }
 
 impl Offsets {
-    pub(super) fn on_response(&mut self, request: &Request, response: &Response) {
+    pub(crate) fn on_response(&mut self, request: &Request, response: &Response) {
         match (request, response) {
             (Request::Produce(request), Response::Produce(response)) => {
                 for topic in &request.topic_data {

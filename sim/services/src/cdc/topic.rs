@@ -11,13 +11,13 @@ use serde_json::Value;
 
 /// A state that a row has had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Version {
+pub(crate) struct Version {
     /// `None` after a delete.
-    pub(super) value: Option<i32>,
+    pub(crate) value: Option<i32>,
     /// The position of the change.
     pub(super) lsn: Lsn,
     /// Where the commit record of its transaction begins.
-    pub(super) commit: Lsn,
+    pub(crate) commit: Lsn,
 }
 
 impl fmt::Display for Version {
@@ -30,7 +30,7 @@ impl fmt::Display for Version {
 }
 
 /// The versions of each id, in order.
-pub(super) fn versions(log: &Log) -> BTreeMap<i32, Vec<Version>> {
+pub(crate) fn versions(log: &Log) -> BTreeMap<i32, Vec<Version>> {
     let mut versions: BTreeMap<i32, Vec<Version>> = BTreeMap::new();
     for (change, commit) in
         log.transactions.iter().flat_map(|it| it.changes.iter().map(|change| (change, it.commit)))

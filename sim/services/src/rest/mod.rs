@@ -30,6 +30,8 @@ const COMMIT: CheckCode =
 const SKIP: CheckCode = CheckCode::new("SKIP", "a record was skipped");
 const NAME: CheckCode = CheckCode::new("NAME", "two proxies own a consumer instance of the same name");
 
+pub(crate) const DROPS_RECORDS: Bug =
+    Bug::new("rest-of-page-dropped", "a proxy drops the records that do not fit into the response of a poll");
 const BUGS: [Bug; 4] = [
     Bug::new("offset-within-request", "a proxy computes offsets as if each request had its own batch"),
     Bug::new("commit-not-awaited", "a proxy acknowledges a commit before the coordinator has"),
@@ -37,7 +39,7 @@ const BUGS: [Bug; 4] = [
         "claim-not-awaited",
         "a proxy creates a consumer instance without reading the claims to its name",
     ),
-    Bug::new("rest-of-page-dropped", "a proxy drops the records that do not fit into the response of a poll"),
+    DROPS_RECORDS,
 ];
 const FLAWS: [Flaw; 4] =
     [Flaw::OffsetWithinRequest, Flaw::CommitNotAwaited, Flaw::ClaimNotAwaited, Flaw::RestOfPageDropped];
@@ -93,7 +95,7 @@ impl Workload for Rest {
 }
 
 /// Small limits and short intervals, so that a run of some seconds reaches them.
-fn draw_config(stage: &mut Stage) -> Config {
+pub(crate) fn draw_config(stage: &mut Stage) -> Config {
     let mut config = Config::default();
     config.flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| flaw);
     let draw = stage.draw();
@@ -111,7 +113,7 @@ fn draw_config(stage: &mut Stage) -> Config {
     config
 }
 
-fn create_proxy(cx: &mut Cx<'_, ()>, mut config: Config) -> Proxy {
+pub(crate) fn create_proxy(cx: &mut Cx<'_, ()>, mut config: Config) -> Proxy {
     let cluster = &cx.instance.clusters[DEFAULT_CLUSTER];
     (config.producer.cluster, config.consumer.cluster) = (cluster.clone(), cluster.clone());
     config.producer.delivery_timeout_ms = 2 * cluster.request_timeout_ms + config.producer.linger_ms;

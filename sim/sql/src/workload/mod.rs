@@ -1,7 +1,6 @@
 //! The workload `sql`: clients send statements and pull queries to any of several servers, while queries process a topic.
 
 mod checker;
-mod client;
 mod pipeline;
 mod poison;
 mod scripts;
@@ -17,10 +16,10 @@ use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Source, Stage, Topic, Worklo
 use klamm_sql_server::Flaw;
 use serde_json::Value;
 
+use crate::client::Clients;
 use crate::servers::{self, ERROR};
 use crate::shared::Shared;
 use checker::{CATALOG, LOST, RESULT, SqlChecker, UNCOMMITTED};
-use client::Clients;
 use pipeline::{INPUT, Pipeline};
 use poison::{Operator, Poison, Progress, QUARANTINE};
 use scripts::{Auditor, Deployer, Racer, Reader};
@@ -33,7 +32,7 @@ static BUGS: LazyLock<Vec<Bug>> =
 pub struct Sql;
 
 /// What the clients have learned.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct History {
     is_healed: bool,
     /// The number of input records that the producer has sent.

@@ -8,7 +8,7 @@ use klamm_sql_server::Config;
 use serde_json::Value;
 
 use super::History;
-use super::client::{Choices, Request, Script};
+use crate::client::{Choices, Request, Script};
 
 pub(super) const QUARANTINE: CheckCode =
     CheckCode::new("QUARANTINE", "a query that keeps failing was restarted too often");
@@ -83,7 +83,7 @@ impl Operator {
     }
 }
 
-impl Script for Operator {
+impl Script<History> for Operator {
     fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request> {
         let statements = match history.poison {
             Progress::Creating if history.deployed > 0 => vec![self.poison.statement()],

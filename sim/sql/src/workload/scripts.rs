@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::History;
-use super::client::{Choices, Request, Script};
 use super::pipeline::{KEYS, Pipeline};
+use crate::client::{Choices, Request, Script};
 
 const SCAN: &str = "SELECT k, n, top, attempt FROM totals";
 
@@ -22,7 +22,7 @@ impl Deployer {
     }
 }
 
-impl Script for Deployer {
+impl Script<History> for Deployer {
     fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request> {
         let is_due = history.deployed + 1 < self.statements.len() || history.sent >= self.last_after;
         self.statements
@@ -59,7 +59,7 @@ impl Racer {
     }
 }
 
-impl Script for Racer {
+impl Script<History> for Racer {
     fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request> {
         if history.is_healed {
             return Vec::new();
@@ -95,7 +95,7 @@ impl Script for Racer {
 #[derive(Clone, Debug)]
 pub(super) struct Reader;
 
-impl Script for Reader {
+impl Script<History> for Reader {
     fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request> {
         if history.deployed < 2 || history.is_healed {
             return Vec::new();
@@ -117,7 +117,7 @@ impl Script for Reader {
 #[derive(Clone, Debug)]
 pub(super) struct Auditor;
 
-impl Script for Auditor {
+impl Script<History> for Auditor {
     fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request> {
         let statements =
             ["SHOW TYPES; SHOW STREAMS; SHOW TABLES; SHOW QUERIES;".to_owned(), format!("{SCAN};")];

@@ -11,7 +11,6 @@ use klamm_service::{
 use klamm_sim_host::{Process, url};
 use serde_json::{Value, json};
 
-use super::History;
 use crate::servers;
 use crate::shared::Shared;
 
@@ -19,45 +18,46 @@ const BODY_BYTES_MAX: usize = 1 << 20;
 
 /// Statements or a pull query for one server.
 #[derive(Clone, Debug)]
-pub(super) struct Request {
-    pub(super) server: u32,
-    pub(super) sql: String,
+pub(crate) struct Request {
+    pub(crate) server: u32,
+    pub(crate) sql: String,
 }
 
 /// What a script may use to choose its requests.
-pub(super) struct Choices<'a, 'b> {
+pub(crate) struct Choices<'a, 'b> {
     cx: &'a mut Cx<'b, ()>,
-    pub(super) servers: u32,
+    pub(crate) servers: u32,
 }
 
 impl Choices<'_, '_> {
-    pub(super) fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.cx.rng.below(bound)
     }
 
-    pub(super) fn any_server(&mut self, sql: impl Into<String>) -> Request {
+    pub(crate) fn any_server(&mut self, sql: impl Into<String>) -> Request {
         Request { server: self.below(self.servers.into()) as u32, sql: sql.into() }
     }
 }
 
-pub(super) trait Script: Clone + Debug + Send + 'static {
+/// `H` is what the clients of a run share with its checker.
+pub(crate) trait Script<H>: Clone + Debug + Send + 'static {
     /// The requests of the next round, which are sent at once.
-    fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut History) -> Vec<Request>;
+    fn round(&mut self, choices: &mut Choices<'_, '_>, history: &mut H) -> Vec<Request>;
 
     /// Takes the JSON values of a successful response. Any other outcome leaves open whether the request had an effect.
-    fn on_success(&mut self, request: Request, values: Vec<Value>, history: &mut History);
+    fn on_success(&mut self, request: Request, values: Vec<Value>, history: &mut H);
 }
 
 /// What the clients of a run have in common.
 #[derive(Clone, Debug)]
-pub(super) struct Clients {
-    pub(super) servers: u32,
-    pub(super) history: Shared<History>,
+pub(crate) struct Clients<H> {
+    pub(crate) servers: u32,
+    pub(crate) history: Shared<H>,
 }
 
-impl Clients {
+impl<H: Clone + Debug + Send + 'static> Clients<H> {
     /// A client that waits up to `pause_ms` between two rounds.
-    pub(super) fn process<S: Script>(&self, name: &str, pause_ms: u32, script: S) -> Process {
+    pub(crate) fn process<S: Script<H>>(&self, name: &str, pause_ms: u32, script: S) -> Process {
         let client = Client {
             common: self.clone(),
             script,
@@ -71,8 +71,8 @@ impl Clients {
 }
 
 #[derive(Clone, Debug)]
-struct Client<S> {
-    common: Clients,
+struct Client<S, H> {
+    common: Clients<H>,
     script: S,
     pause_ms: u32,
     collector: Collector,
@@ -80,7 +80,7 @@ struct Client<S> {
     round_at: Timestamp,
 }
 
-impl<S: Script> Client<S> {
+impl<S: Script<H>, H> Client<S, H> {
     fn send(&mut self, cx: &mut Cx<'_, ()>, request: Request) {
         let (path, body) = match request.sql.starts_with("SELECT") {
             true => ("query-stream", json!({"sql": request.sql})),
@@ -117,7 +117,7 @@ impl<S: Script> Client<S> {
     }
 }
 
-impl<S: Script> Service for Client<S> {
+impl<S: Script<H>, H: Clone + Debug + Send + 'static> Service for Client<S, H> {
     type Call = ();
     type Reply = ();
 

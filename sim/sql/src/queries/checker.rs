@@ -1,0 +1,116 @@
+//! After the faults, the results must become right and stay so. Then the first query is dropped, which must remove only its topics.
+
+use klamm_service::{DEFAULT_CLUSTER, Str};
+use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, Time, committed_records};
+
+use super::generate::Query;
+use super::{Agenda, DROPS_BY_PREFIX};
+use crate::servers::{self, Health};
+use crate::shared::Shared;
+
+pub(super) const BATCH: CheckCode =
+    CheckCode::new("BATCH", "the result of a query differs from a batch evaluation");
+pub(super) const UNRELATED: CheckCode =
+    CheckCode::new("UNRELATED", "a statement has deleted a topic that belongs to something else");
+
+/// How often the logs are read.
+const LOOK_MS: u64 = 250;
+/// How long a result may be wrong after the faults, for example while a transaction times out.
+const SETTLE_MS: u64 = 45_000;
+/// How long everything must stay right, because duplicates come late.
+const QUIET_MS: u64 = 2_000;
+
+pub(super) struct QueriesChecker {
+    queries: [Query; 2],
+    agenda: Shared<Agenda>,
+    health: Health,
+    /// The topics before the first query was dropped.
+    topics: Option<Vec<Str>>,
+    look_at: Time,
+    /// What was last found unfinished, and when.
+    awaited: (String, Time),
+}
+
+impl QueriesChecker {
+    pub(super) fn new(queries: [Query; 2], agenda: Shared<Agenda>) -> Self {
+        let (health, topics, look_at, awaited) = Default::default();
+        Self { queries, agenda, health, topics, look_at, awaited }
+    }
+
+    fn look(&self, stage: &mut Stage) -> Option<String> {
+        if let Some(statement) = self.agenda.lock().front() {
+            return Some(format!("no server has acknowledged {statement}"));
+        }
+        let running = &self.queries[usize::from(self.topics.is_some())..];
+        self.look_at_topics(stage)
+            .or_else(|| running.iter().find_map(|query| self.look_at_result(stage, query)))
+    }
+
+    fn look_at_result(&self, stage: &mut Stage, query: &Query) -> Option<String> {
+        let Some(records) = committed_records(stage, DEFAULT_CLUSTER, query.name) else {
+            return Some(format!("{} has no complete replica", query.name));
+        };
+        let difference = query.difference(records.into_iter().map(servers::from_log).collect())?;
+        if stage.now() >= stage.faults_end().after_ms(SETTLE_MS) {
+            stage.violate(BATCH, query.name, self.health.explain(&difference));
+        }
+        Some(difference)
+    }
+
+    fn look_at_topics(&self, stage: &mut Stage) -> Option<String> {
+        let [dropped, kept] = self.queries.each_ref().map(|query| query.name);
+        let is_internal = |topic: &str, query: &str| topic.contains(&format!("AS_{query}_"));
+        let is_dropped =
+            |topic: &&Str| ***topic == *dropped || is_internal(topic, dropped) && !is_internal(topic, kept);
+
+        let (before, now) = (self.topics.as_ref()?, topics(stage));
+        if let Some(topic) = before.iter().find(|topic| !is_dropped(topic) && !now.contains(topic)) {
+            stage.violate(UNRELATED, topic, format!("it was deleted when {dropped} was dropped"));
+        }
+        now.iter()
+            .find(is_dropped)
+            .map(|topic| format!("the topic {topic} is left after {dropped} was dropped"))
+    }
+}
+
+fn topics(stage: &Stage) -> Vec<Str> {
+    stage
+        .newest_image(0)
+        .into_iter()
+        .flat_map(|image| image.topics())
+        .map(|topic| topic.name.clone())
+        .collect()
+}
+
+impl Checker for QueriesChecker {
+    fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        self.health.observe(stage, origin, observation);
+    }
+
+    fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        let now = stage.now();
+        if now >= self.look_at {
+            let is_first = self.look_at == Time::default();
+            self.look_at = now.after_ms(LOOK_MS);
+            if let Some(sentence) = self.look(stage).or(is_first.then(String::new)) {
+                self.awaited = (sentence, now);
+            }
+        }
+
+        if now >= self.awaited.1.after_ms(QUIET_MS) {
+            if self.topics.is_some() {
+                return None;
+            }
+            let dropped =
+                if stage.has_bug(DROPS_BY_PREFIX.name) { &self.queries[..] } else { &self.queries[..1] };
+            self.agenda.lock().extend(dropped.iter().map(Query::delete));
+            (self.topics, self.awaited.1) = (Some(topics(stage)), now);
+        }
+        Some(self.health.explain(&self.awaited.0))
+    }
+
+    fn check(&mut self, stage: &mut Stage) {
+        stage.compared(BATCH, self.queries.iter().map(|query| query.expected.len()).sum());
+        stage.compared(UNRELATED, self.topics.iter().flatten().count());
+    }
+}
