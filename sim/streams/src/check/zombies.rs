@@ -46,7 +46,7 @@ impl Zombies {
     }
 }
 
-fn changelogs(stage: &Stage, request: &ProduceRequest) -> impl Iterator<Item = (Str, i32)> {
+fn changelogs<'a>(stage: &'a Stage, request: &'a ProduceRequest) -> impl Iterator<Item = (Str, i32)> {
     let partitions = request.topic_data.iter().flat_map(|topic| {
         let known = stage.newest_image(0).and_then(|image| image.topic_by_id(topic.topic_id));
         let name = known.map_or(&topic.name, |known| &known.name);
