@@ -30,11 +30,13 @@ fn unpack() -> TempDir {
     work
 }
 
-fn start(work: &Path, data: &str) -> Broker {
+/// The local state of queries is kept below `temporary`.
+fn start(work: &Path, data: &str, temporary: &Path) -> Broker {
     let mut serve = klamm(&["serve", "--nodes=3", "--config=server.properties", "--listen=127.0.0.1:0"]);
     serve
         .args(["--data", data, "-o", "json"])
         .current_dir(work)
+        .env("TMPDIR", temporary)
         .env("CONNECT_KLAMM_ALLOWED_DIRECTORIES", work);
     serve.args(
         ["registry", "rest", "connect", "sql", "balancer"].map(|name| format!("--with={name}=127.0.0.1:0")),
@@ -82,8 +84,8 @@ fn eventually<T: PartialEq + Debug>(expected: &T, mut actual: impl FnMut() -> T)
     }
 }
 
-fn check(work: &Path, data: &str) {
-    let platform = start(work, data);
+fn check(work: &Path, data: &str, temporary: &Path) {
+    let platform = start(work, data, temporary);
     let stdout = |arguments: &[&str]| String::from_utf8(run(arguments).stdout).expect("text");
     let records = |topic| stdout(&["consume", topic, "-s", "-e", "-b", &platform.address]);
     let sql = |statement| stdout(&["sql", "--url", url(&platform, "sql"), "-o", "json", "-e", statement]);
@@ -125,11 +127,18 @@ fn check(work: &Path, data: &str) {
 #[test]
 fn a_platform_continues_after_a_power_loss() {
     let work = unpack();
-    check(work.path(), "data");
+    check(work.path(), "data", work.path());
 }
 
 #[test]
 fn a_platform_continues_from_its_backup() {
+    // The second time, the local state of the query is newer than the backup.
+    let temporary = TempDir::new().expect("a directory");
+    restore_and_check(temporary.path());
+    restore_and_check(temporary.path());
+}
+
+fn restore_and_check(temporary: &Path) {
     let work = unpack();
     for arguments in
         [&["backup", "verify", "backup"][..], &["backup", "restore", "backup", "--data", "restored"]]
@@ -137,5 +146,5 @@ fn a_platform_continues_from_its_backup() {
         let output = klamm(arguments).current_dir(&work).output().expect("it runs");
         assert!(output.status.success(), "{}", stderr(&output));
     }
-    check(work.path(), "restored");
+    check(work.path(), "restored", temporary);
 }

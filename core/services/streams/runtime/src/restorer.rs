@@ -33,6 +33,8 @@ pub(crate) struct Restoring {
     /// The records that were applied.
     pub(crate) records: u64,
     ends_request: Option<RequestId>,
+    /// The offset of each log when that request was sent.
+    reached: Vec<Option<Offset>>,
 }
 
 impl Restoring {
@@ -77,7 +79,14 @@ impl Restorer {
         }
         self.tasks.insert(
             replica.id,
-            Restoring { replica, is_standby, committed: None, records: 0, ends_request: None },
+            Restoring {
+                replica,
+                is_standby,
+                committed: None,
+                records: 0,
+                ends_request: None,
+                reached: Vec::new(),
+            },
         );
     }
 
@@ -107,6 +116,7 @@ impl Restorer {
             restoring.replica.logs.iter().map(|log| (log.partition.clone(), spec)).collect();
         if !wanted.is_empty() {
             self.last_request += 1;
+            restoring.reached = restoring.replica.logs.iter().map(|log| log.offset).collect();
             restoring.ends_request = Some(RequestId(self.last_request));
             self.consumer.command(cx, ConsumerAction::ListOffsets(RequestId(self.last_request), wanted));
         }
@@ -137,7 +147,7 @@ impl Restorer {
                     self.on_out_of_range(cx, shared, &name, offset)?;
                 }
                 ConsumerEvent::Outcome(ConsumerOutcome::Error(error)) => return Err(cannot_read(&error)),
-                ConsumerEvent::Offsets(request, found) => self.on_ends(shared, request, &found)?,
+                ConsumerEvent::Offsets(request, found) => self.on_ends(cx, shared, request, &found)?,
                 _ => {}
             }
         }
@@ -208,11 +218,17 @@ impl Restorer {
         Ok(applied)
     }
 
-    fn on_ends(&mut self, shared: &Shared, request: RequestId, found: &FoundOffsets) -> Result {
+    fn on_ends<C>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        shared: &Shared,
+        request: RequestId,
+        found: &FoundOffsets,
+    ) -> Result {
         let Some(restoring) = self.tasks.values_mut().find(|it| it.ends_request == Some(request)) else {
             return Ok(());
         };
-        for log in &mut restoring.replica.logs {
+        for (log, reached) in restoring.replica.logs.iter_mut().zip(&restoring.reached) {
             let name = &log.partition;
             let end = match found.get(name) {
                 Some(Ok(Some(found))) => found.offset,
@@ -227,6 +243,11 @@ impl Restorer {
                      records. If this continues, reset the application's offsets to accept the loss",
                     log.committed_end
                 )));
+            }
+            // The log has lost records, for example in the restore of a backup. The task would open before a fetch shows that.
+            if let Some(offset) = reached.filter(|offset| *offset > end) {
+                let name = name.clone();
+                return self.on_out_of_range(cx, shared, &name, offset);
             }
             log.end = Some(end);
         }
