@@ -51,8 +51,11 @@ fn of_checkout() -> Option<String> {
     // The reflog changes with every commit, also when the branch is in `packed-refs`.
     let references = ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref());
     let references = references.filter_map(|name| git(&["rev-parse", "--git-path", name]));
+    // In a dev build, an edit of a test must not rebuild the binary and its tests, so `-modified` can be out of date.
+    let sources =
+        SOURCES.into_iter().filter(|_| env::var("PROFILE").is_ok_and(|profile| profile == "release"));
     // A path that does not exist would run this script in every build.
-    for path in references.chain(SOURCES.map(str::to_owned)).filter(|path| Path::new(path).exists()) {
+    for path in references.chain(sources.map(str::to_owned)).filter(|path| Path::new(path).exists()) {
         println!("cargo::rerun-if-changed={path}");
     }
     let changes = git(&[&["status", "--porcelain", "--untracked-files=no", "--"], &SOURCES[..]].concat())?;
