@@ -31,7 +31,8 @@ waivers! {
     LATE_REQUEST "late-request"
         "A request whose outcome its sender never learned can take effect after later requests.";
     REFUSED_TASK "refused-task"
-        "A Connect task fails if a broker has fenced its transactional id, or has too few brokers for its new topic.";
+        "A Connect task fails if a broker fences its transactional id, a deposed coordinator refuses its commit, or \
+        too few brokers are online for its new topic.";
     FAILED_VALIDATION "failed-validation"
         "A configuration is refused if a call to its external system fails during the validation.";
     LOST_SLOT "lost-slot"

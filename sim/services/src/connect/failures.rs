@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use klamm_common::types::{LeaderEpoch, TRANSACTION_TOPIC, TopicPartition};
 use klamm_service::{Event, Halt, Level, Str};
 use klamm_sim_host::waivers::{FAILED_VALIDATION, REFUSED_TASK};
 use klamm_sim_host::{Ending, Observation, Origin, Stage, Time};
@@ -14,13 +15,17 @@ use crate::support::ERROR;
 /// The event of a worker, with the fields `connector`, `task` and `reason`.
 pub(crate) const HAS_FAILED: &str = "a connector or task has failed";
 
-/// What a producer gets after its successor has started, or after its transaction has timed out.
-const FENCING: [ErrorCode; 2] = [ErrorCode::PRODUCER_FENCED, ErrorCode::INVALID_PRODUCER_EPOCH];
+/// What a producer gets after its successor has started, or after its transaction has timed out. The last one comes from a
+/// deposed coordinator that has never heard of the transaction.
+const FENCING: [ErrorCode; 3] =
+    [ErrorCode::PRODUCER_FENCED, ErrorCode::INVALID_PRODUCER_EPOCH, ErrorCode::INVALID_TXN_STATE];
 
 #[derive(Debug, Default)]
 pub(crate) struct Failures {
     /// The refusals of each worker that have not explained a failure yet, with the transactional id if they concern one.
     refusals: BTreeMap<Origin, Vec<(Option<Str>, ErrorCode)>>,
+    /// The number of elections of transaction coordinators when each worker started.
+    elections: BTreeMap<Origin, LeaderEpoch>,
     last_failed_call: Option<Time>,
     disturbances: u64,
 }
@@ -28,8 +33,11 @@ pub(crate) struct Failures {
 impl Failures {
     pub(crate) fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         match observation {
+            Observation::Started => _ = self.elections.insert(origin.clone(), elections(stage)),
             Observation::Response { request, response, .. } => {
-                if let Some(refusal) = refusal(request, response) {
+                let has_cause =
+                    |code| code != ErrorCode::INVALID_TXN_STATE || self.elections[origin] < elections(stage);
+                if let Some(refusal) = refusal(request, response).filter(|(_, code)| has_cause(*code)) {
                     self.refusals.entry(origin.clone()).or_default().push(refusal);
                 }
             }
@@ -71,6 +79,15 @@ impl Failures {
         let cause = refusals.iter().position(explains).map(|index| refusals.remove(index));
         stage.waives(&REFUSED_TASK, event.name == HAS_FAILED && cause.is_some())
     }
+}
+
+fn elections(stage: &Stage) -> LeaderEpoch {
+    let epoch = |cluster, partition| {
+        stage.leader_epoch(cluster, &TopicPartition { topic: TRANSACTION_TOPIC.into(), partition })
+    };
+    (0..stage.clusters().len())
+        .flat_map(|cluster| (0..).map_while(move |partition| epoch(cluster, partition)))
+        .sum()
 }
 
 fn refusal(request: &Request, response: &Response) -> Option<(Option<Str>, ErrorCode)> {

@@ -69,7 +69,7 @@ impl Workload for Queries {
     }
 
     fn configure(&self, random: &mut Stream, config: &mut Config) {
-        klamm_streams_sim::configure_broker(random, config);
+        crate::Sql.configure(random, config);
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

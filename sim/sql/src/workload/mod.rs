@@ -24,6 +24,9 @@ use pipeline::{INPUT, Pipeline};
 use poison::{Operator, Poison, Progress, QUARANTINE};
 use scripts::{Auditor, Deployer, Racer, Reader};
 
+/// The command of a join, with its plan, is one record.
+const COMMAND_BYTES_MAX: i32 = 16 << 10;
+
 static BUGS: LazyLock<Vec<Bug>> =
     LazyLock::new(|| Flaw::ALL.iter().map(|flaw| Bug::new(flaw.slug(), flaw.description())).collect());
 
@@ -79,6 +82,9 @@ impl Workload for Sql {
 
     fn configure(&self, random: &mut Stream, config: &mut Config) {
         klamm_streams_sim::configure_broker(random, config);
+        let topic = &mut config.topic;
+        topic.max_message_bytes = topic.max_message_bytes.max(COMMAND_BYTES_MAX);
+        topic.segment_bytes = topic.segment_bytes.max(COMMAND_BYTES_MAX);
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

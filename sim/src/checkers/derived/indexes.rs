@@ -16,7 +16,10 @@ pub(super) fn compare(segment: &Segment) -> Result<(), String> {
     // For each batch: its last offset, its position, and the highest timestamp up to it.
     let (mut batches, mut end, mut highest) = (Vec::new(), 0, i64::MIN);
     for batch in &segment.batches {
-        highest = highest.max(batch.max_timestamp());
+        // A batch that compaction has emptied keeps the timestamp of its former records.
+        if batch.records_count() > 0 {
+            highest = highest.max(batch.max_timestamp());
+        }
         batches.push((batch.last_offset(), end, highest));
         end += batch.len();
     }
