@@ -62,8 +62,7 @@ impl Steps {
             let (kind, store) =
                 (*random.pick(&[Join::Inner, Join::Left]), *random.pick(&[None, Some(Store::Named)]));
             let by_key = Operation::TableJoin { kind, store };
-            // As in Kafka Streams, an inner join can keep a stale row if the response that deletes it is overtaken.
-            let by_foreign_key = Operation::ForeignKeyJoin { kind: Join::Left, store };
+            let by_foreign_key = Operation::ForeignKeyJoin { kind, store };
             table = self.add(*random.pick(&[by_key, by_foreign_key, by_foreign_key]), &[table, other]);
         }
         self.add_table_sink(table);

@@ -21,7 +21,7 @@ use super::{Consumed, KTable, Materialized, Produced, Serdes, TypedStore};
 use crate::record::Data;
 use crate::serdes::Serde;
 use crate::state::{StoreKind, StoreSpec};
-use crate::topology::{Graph, NodeId, Purpose};
+use crate::topology::{Graph, NodeId, Purpose, TopicRef};
 
 const REGISTRATION: &str = "KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-";
 const PROCESSOR: &str = "KTABLE-FK-JOIN-SUBSCRIPTION-PROCESSOR-";
@@ -95,7 +95,8 @@ impl<K: Data, V: Data> KTable<K, V> {
             extractor,
             is_left,
         };
-        let subscriptions = self.add_subscriptions(graph, other, &join, &topic);
+        let topic = graph.internal_topic(&topic, None);
+        let subscriptions = self.add_subscriptions(graph, other, &join, topic);
         let responders = self.add_responders(graph, other, &join, subscriptions);
         let responses = self.add_responses(graph, other, &responders);
 
@@ -105,7 +106,8 @@ impl<K: Data, V: Data> KTable<K, V> {
             "-subscription-response-resolver",
             "KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR-",
         );
-        let resolver = graph.add(name, &[responses], join.resolver(rows.clone(), joiner));
+        let keys = OnTopic::of(graph, other.base.serdes.key.clone(), topic, true);
+        let resolver = graph.add(name, &[responses], join.resolver(rows.clone(), joiner, keys));
         graph.connect(resolver, &rows.stores);
         let name = self.part_name(graph, "-result", OUTPUT);
         let materialized = materialized.or_serdes(&self.base.serdes.of_key());
@@ -120,13 +122,12 @@ impl<K: Data, V: Data> KTable<K, V> {
         graph: &mut Graph,
         other: &KTable<KO, VO>,
         join: &Join<K, V, KO>,
-        topic: &str,
+        topic: TopicRef,
     ) -> NodeId {
         let name = self.part_name(graph, "-subscription-registration-processor", REGISTRATION);
         let sender = graph.add(name, &[self.base.node], join.sender(graph.node(self.base.node).is_versioned));
         let sink = self.part_name(graph, "-subscription-registration-sink", SINK);
         let source = self.part_name(graph, "-subscription-registration-source", SOURCE);
-        let topic = graph.internal_topic(topic, None);
         let serdes = Serdes::<KO, Subscription> {
             key: other.base.serdes.key.clone(),
             value: Some(Serde::new(SubscriptionCodec)),

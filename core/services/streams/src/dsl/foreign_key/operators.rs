@@ -9,6 +9,7 @@ use crate::dsl::Getter;
 use crate::engine::{Context, Operator, Scratch, from_fn};
 use crate::error::Result;
 use crate::flaw::OperatorFlaw;
+use crate::output::{OutputRecord, Partitioning};
 use crate::record::{Change, Data, Record};
 use crate::serdes::Serde;
 use crate::topology::{Graph, Purpose, StoreRef, TopicRef};
@@ -32,6 +33,10 @@ pub(super) struct OnTopic<T> {
 impl<T: Data> OnTopic<T> {
     pub(super) fn new(graph: &mut Graph, serde: Option<Serde<T>>, topic: &str, is_key: bool) -> Self {
         let topic = graph.internal_topic(topic, None);
+        Self::of(graph, serde, topic, is_key)
+    }
+
+    pub(super) fn of(graph: &mut Graph, serde: Option<Serde<T>>, topic: TopicRef, is_key: bool) -> Self {
         Self { serde: graph.serde(serde, Purpose::Write(Some(topic)), is_key), topic, is_key }
     }
 
@@ -147,6 +152,7 @@ impl<K: Data, V: Data, KO: Data> Join<K, V, KO> {
         &self,
         rows: Getter<K, V>,
         joiner: Joiner<V, VO, VR>,
+        subscriptions: OnTopic<KO>,
     ) -> impl Operator + Sync + use<K, V, KO, VO, VR> {
         let join = self.clone();
         from_fn(move |cx, mut record: Record<K, Response<VO>>| {
@@ -156,10 +162,51 @@ impl<K: Data, V: Data, KO: Data> Join<K, V, KO> {
                 && !cx.has_flaw(OperatorFlaw::StaleResponseAccepted)
             {
                 cx.drop_record();
-                return Ok(());
+                if join.is_left || response.row.is_some() {
+                    return Ok(());
+                }
+
+                // This response would have deleted a result, and an inner join may get none for the newer row.
+                let current = row.as_ref().and_then(|row| Some((row, (join.extractor)(key, row)?)));
+                return match current {
+                    Some((row, foreign_key)) => {
+                        join.subscribe_again(cx, &subscriptions, (key, row, &foreign_key), record.timestamp)
+                    }
+                    None => cx.forward(record.with_value(None::<VR>)),
+                };
             }
             cx.forward(record.with_value(row.and_then(|row| joiner(&row, response.row.as_ref()))))
         })
+    }
+
+    /// Demands a response for a left row. It writes to the topic directly, so that the topology stays that of Kafka Streams.
+    fn subscribe_again(
+        &self,
+        cx: &mut Context<'_>,
+        subscriptions: &OnTopic<KO>,
+        (key, row, foreign_key): (&K, &V, &KO),
+        timestamp: i64,
+    ) -> Result<()> {
+        let subscription = Subscription {
+            hash: self.hash(cx, Some(row))?,
+            instruction: Instruction::AlwaysRespond,
+            primary_key: self.primary_key.write(cx, key)?[..].into(),
+            partition: Some(cx.partition()),
+        };
+        let (key, mut value) = (subscriptions.write(cx, foreign_key)?, Scratch::new());
+        subscription.write(&mut value);
+
+        let topic = cx.topic(subscriptions.topic);
+        let partitioning = Partitioning::KeyPrefix(subscriptions.serde.partition_key_len(&key));
+        cx.send(OutputRecord {
+            topic,
+            partitioning,
+            timestamp,
+            key: Some(&key),
+            value: Some(&value),
+            headers: &[],
+        });
+        Ok(())
     }
 
     /// The subscriptions for an update: at most one that ends, and one that starts or continues.
