@@ -22,7 +22,11 @@ pub fn voter(quorum: &QuorumDescription, id: BrokerId) -> Option<&QuorumReplica>
 /// The replica that a node runs with: of those with its id, the one that fetched last. A voter wins a tie.
 pub fn current_replica(quorum: &QuorumDescription, id: BrokerId) -> Option<&QuorumReplica> {
     let replicas = quorum.observers.iter().chain(&quorum.voters);
-    replicas.filter(|replica| replica.id == id).max_by_key(|replica| replica.last_fetch_ms)
+    // A fetch in the future is from before the leader's clock was set back, and so older than all others.
+    let now_ms = leader_time_ms(quorum);
+    replicas
+        .filter(|replica| replica.id == id)
+        .max_by_key(|replica| (replica.last_fetch_ms <= now_ms, replica.last_fetch_ms))
 }
 
 /// The observer that a voter's node runs as since its metadata disk was replaced. It cannot vote.
@@ -39,7 +43,8 @@ pub fn is_static(quorum: &QuorumDescription) -> bool {
 /// The leader's wall clock when it responded, in milliseconds. The leader reports it as its own last fetch.
 pub fn leader_time_ms(quorum: &QuorumDescription) -> i64 {
     let replicas = quorum.voters.iter().chain(&quorum.observers);
-    replicas.map(|replica| replica.last_fetch_ms).max().unwrap_or(-1)
+    let own = voter(quorum, quorum.leader).map(|leader| leader.last_fetch_ms);
+    own.or_else(|| replicas.map(|replica| replica.last_fetch_ms).max()).unwrap_or(-1)
 }
 
 /// Evidence of which nodes are alive, from successive DescribeQuorum responses.
@@ -86,9 +91,9 @@ impl Liveness {
 
     /// Whether a replica has fetched since the first response.
     pub fn has_fetched(&self, replica: &QuorumReplica) -> bool {
-        let is_leader =
-            replica.id == self.latest.leader && replica.last_fetch_ms == leader_time_ms(&self.latest);
-        is_leader || replica.last_fetch_ms > self.since_ms
+        let now_ms = leader_time_ms(&self.latest);
+        let is_leader = replica.id == self.latest.leader && replica.last_fetch_ms == now_ms;
+        is_leader || (self.since_ms < replica.last_fetch_ms && replica.last_fetch_ms <= now_ms)
     }
 
     /// Whether a replica is alive and has everything that was committed at the first response.

@@ -146,3 +146,18 @@ fn voters_are_matched_by_directory() {
     repaired.observers.push(replica(3, 2, 500));
     assert_eq!((replacement(&repaired, 3), current_replica(&repaired, 3)), (None, Some(&repaired.voters[2])));
 }
+
+/// Source: seed 1003 of the workload `operator`.
+#[test]
+fn fetches_from_before_the_leaders_clock_was_set_back_prove_nothing() {
+    let described = |now_ms| {
+        let mut quorum = quorum(3, &[], now_ms);
+        quorum.observers.extend([replica(4, 2, 500_000), replica(6, 1, 500_000)]);
+        quorum
+    };
+    let mut liveness = Liveness::new(described(1_000));
+    liveness.update(described(1_600));
+
+    assert!(liveness.is_complete([4, 5]));
+    assert!(!liveness.is_current(6));
+}
