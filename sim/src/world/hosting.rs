@@ -11,6 +11,7 @@ use crate::faults::{self, TABLE};
 use crate::ledger::{Existence, TopicFacts};
 use crate::network::{ClientId, Direction, Link};
 use crate::random::Stream;
+use crate::replicas::Truth;
 use crate::trace::Line;
 
 /// A topic of which the final audit expects nothing.
@@ -72,6 +73,19 @@ impl World {
         for name in names {
             self.ledger.topics.entry(name).or_insert(UNCHECKED);
         }
+    }
+
+    /// The effective `min.insync.replicas` of a workload's partition, whose replicas and settings the workload chooses.
+    pub(super) fn hosted_min_isr(&self, truth: &Truth) -> Option<usize> {
+        let name = &truth.name;
+        if truth.terms.min_isr <= 1 || truth.workload.is_some() || name.topic.starts_with("__") {
+            return None;
+        }
+
+        let image = self.newest_image()?;
+        let replicas = image.topic(&name.topic)?.partitions.get(&name.partition)?.replicas.len();
+        let configured = image.topic_config(&self.machines[0].config, &name.topic).min_insync_replicas;
+        Some(replicas.min(usize::try_from(configured).ok()?))
     }
 
     /// Takes over the digest, faults, counts and trace of another cluster.

@@ -324,7 +324,9 @@ impl World {
 
     /// An operator may have asked for less since the partition was first seen.
     fn refresh_terms(&mut self, index: LogId) {
+        let hosted_min_isr = self.hosted_min_isr(&self.replicas.partitions()[index]);
         let truth = self.replicas.partition(index);
+        truth.terms.min_isr = truth.terms.min_isr.min(hosted_min_isr.unwrap_or(usize::MAX));
         if truth.workload.is_some() {
             truth.terms = self.ledger.terms(truth.workload);
         }

@@ -42,6 +42,9 @@ impl Failures {
                 }
             }
             Observation::CallFailed(_) => self.last_failed_call = Some(stage.now()),
+            // A standalone worker does not start with a connector that it cannot validate.
+            Observation::Ended(Ending::Halted(Halt::Failed(reason)))
+                if reason.contains("configuration is invalid") && self.waives_validation(stage) => {}
             Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
                 stage.violate(ERROR, origin, &**reason)
             }
@@ -61,10 +64,14 @@ impl Failures {
         }
     }
 
+    fn waives_validation(&self, stage: &Stage) -> bool {
+        let is_recent = |time: Time| stage.now() <= time.after_ms(REQUEST_TIMEOUT_MS);
+        stage.waives(&FAILED_VALIDATION, self.last_failed_call.is_some_and(is_recent))
+    }
+
     fn is_waived(&mut self, stage: &Stage, origin: &Origin, event: &Event) -> bool {
         if event.name == REFUSED {
-            let is_recent = |time: Time| stage.now() <= time.after_ms(REQUEST_TIMEOUT_MS);
-            return stage.waives(&FAILED_VALIDATION, self.last_failed_call.is_some_and(is_recent));
+            return self.waives_validation(stage);
         }
 
         let text = |key| event.text(key).unwrap_or_default();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use klamm_common::types::BrokerId;
 use klamm_service::http::header::{ACCEPT, CONTENT_TYPE};
-use klamm_service::http::{HeaderValue, Method, StatusCode};
+use klamm_service::http::{HeaderName, HeaderValue, Method, StatusCode};
 use klamm_service::{Cx, Event, RequestHead, ResponseHead};
 use klamm_sql_sim::servers;
 use serde_json::{Value, json};
@@ -14,6 +14,8 @@ use crate::conversation::{Conversation, head};
 
 /// The event of the consumer for each record, whose JSON is in the field `record`.
 pub(super) const CONSUMED: &str = "has consumed a record";
+
+const TASK_HEADER: HeaderName = HeaderName::from_static("user-task-id");
 
 /// The columns of the first stream come from the registry, so it is refused until a record has been captured.
 const STATEMENTS: [&str; 2] = [
@@ -56,6 +58,8 @@ impl Conversation for Deployer {
 pub(super) struct Mover {
     /// The next one is the last.
     orders: Vec<String>,
+    /// The id with which the balancer has accepted it, while its result is not ready.
+    task: Option<HeaderValue>,
 }
 
 impl Mover {
@@ -66,19 +70,25 @@ impl Mover {
             }
             _ => vec!["rebalance?verbose=false".to_owned(), format!("demote_broker?brokerid={}", brokers[0])],
         };
-        Self { orders }
+        Self { orders, task: None }
     }
 }
 
 impl Conversation for Mover {
     fn request(&mut self, _: &mut Cx<'_, ()>) -> Option<(RequestHead, String)> {
         let path = format!("/kafkacruisecontrol/{}&json=true&dryrun=false", self.orders.last()?);
-        Some((head(Method::POST, "balancer-0", &path), String::new()))
+        let mut head = head(Method::POST, "balancer-0", &path);
+        head.headers.extend(self.task.take().map(|id| (TASK_HEADER, id)));
+        Some((head, String::new()))
     }
 
     fn on_response(&mut self, cx: &mut Cx<'_, ()>, response: Option<(&ResponseHead, &str)>) {
-        if has_succeeded(cx, response) && response.is_some_and(|(head, _)| head.status == StatusCode::OK) {
-            self.orders.pop();
+        match response.filter(|_| has_succeeded(cx, response)) {
+            Some((head, _)) if head.status == StatusCode::ACCEPTED => {
+                self.task = head.headers.get(TASK_HEADER).cloned()
+            }
+            Some(_) => _ = self.orders.pop(),
+            None => {}
         }
     }
 }
