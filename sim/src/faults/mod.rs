@@ -281,6 +281,8 @@ pub struct Faults {
     /// The faults that the seed draws are skipped until the cluster has started.
     pub(crate) spares_start_up: bool,
     pub(crate) processes: processes::Processes,
+    /// No damage may look like a partial write, because the checks of a hosted workload allow no loss.
+    pub(crate) spares_recent_writes: bool,
     /// Crashes that wait for their windows.
     aims: Vec<aimed::Aim>,
     pub(crate) rolling: Option<Rolling>,

@@ -82,10 +82,11 @@ pub(super) fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -
 }
 
 /// Whether damage to a voter's metadata log might look like a torn end. The contract excuses what is lost then, and with lost
-/// metadata nothing is left to check.
+/// metadata nothing is left to check. The same holds for every log of a cluster that hosts a workload.
 pub(super) fn is_unseen_by_voter(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
     let is_voter = &*log.name.topic == METADATA_TOPIC && world.machines[victim].config.roles.controller;
-    is_voter && world.replicas.log_named(victim, &log.name).is_none_or(|held| held.synced_end > log.vouched)
+    (is_voter || world.faults.spares_recent_writes)
+        && world.replicas.log_named(victim, &log.name).is_none_or(|held| held.synced_end > log.vouched)
 }
 
 /// The victim, if it is no controller: a voter that forgets its votes is another matter than a copy that is damaged.

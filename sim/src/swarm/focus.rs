@@ -216,6 +216,8 @@ pub(super) const DAMAGED_HOSTING: Focus = Focus {
     config: |random, config| {
         (HOSTING.config)(random, config);
         config.default_replication_factor = 3;
+        // Only a log whose synced offset is checkpointed is damaged.
+        config.synced_checkpoint_interval_ms = draw_ms(random, 20, 100);
     },
     ..HOSTING
 };
