@@ -26,6 +26,9 @@ pub enum Flaw {
     CheckpointAhead,
     /// A query under exactly-once does not wait for the commit. It is not in [`Flaw::ALL`]: the SQL server injects it.
     QueryReadsUncommitted,
+    /// A standby advances its offset without applying the last record of a fetch.
+    #[doc(hidden)]
+    StandbySkipsRecord,
 }
 
 impl Flaw {
@@ -40,6 +43,7 @@ impl Flaw {
         Self::RestoreStallsAtMarker,
         Self::LossIgnored,
         Self::CheckpointAhead,
+        Self::StandbySkipsRecord,
     ];
 
     /// Whether injected bugs have an effect in this build.
@@ -58,6 +62,7 @@ impl Flaw {
             Self::LossIgnored => "loss-ignored",
             Self::CheckpointAhead => "checkpoint-ahead",
             Self::QueryReadsUncommitted => "query-reads-uncommitted",
+            Self::StandbySkipsRecord => "standby-skips-record",
         }
     }
 
@@ -76,6 +81,7 @@ impl Flaw {
             Self::LossIgnored => "a fenced member keeps its tasks",
             Self::CheckpointAhead => "the local checkpoint is ahead of the local state",
             Self::QueryReadsUncommitted => "a query reads the state of an open transaction",
+            Self::StandbySkipsRecord => "a standby does not apply the last record of a fetch",
         }
     }
 

@@ -194,14 +194,16 @@ impl Restorer {
     /// Applies records of one partition. Returns how many: not all if one waits for a schema.
     fn apply<C>(&mut self, cx: &mut Cx<'_, C>, shared: &Shared, records: &[ConsumerRecord]) -> Result<usize> {
         let Some((id, log)) = self.owners.get(&records[0].partition) else { return Ok(records.len()) };
-        let Restoring { replica, records: total, .. } = self.tasks.get_mut(id).expect("an owner is a task");
+        let Restoring { replica, records: total, is_standby, .. } =
+            self.tasks.get_mut(id).expect("an owner is a task");
         let (log, task) = (&mut replica.logs[*log], &mut replica.task);
         let applied = if id.is_global() {
             let applied = process_global(cx, shared, task, log.index, records);
             report_skipped(cx, *id, task);
             applied?
         } else {
-            for ConsumerRecord { key, value, timestamp_ms, .. } in records {
+            let skipped = usize::from(*is_standby && shared.config.has_flaw(Flaw::StandbySkipsRecord));
+            for ConsumerRecord { key, value, timestamp_ms, .. } in &records[..records.len() - skipped] {
                 let Some(key) = key else { continue };
                 task.state_mut().restore(
                     StoreId(log.index),
