@@ -227,6 +227,7 @@ const MENDED_OF_A_SIZE: &[(Size, u64, &str)] = &[
         153_683_417_599,
         "a release that a member had given up was executed when it held the record again",
     ),
+    (Size::Any, 621_000_000_205, "an allowed loss took the share state that had replaced a deleted prefix"),
 ];
 
 /// Goal: what campaigns have found stays mended.

@@ -60,6 +60,7 @@ enum SimCommand {
     /// Runs one seed
     Run(Run),
     /// Runs many seeds on all cores
+    #[command(after_help = names())]
     Campaign(Campaign),
     /// Merges the result files of a campaign's shards
     Merge(merge::MergeCommand),
@@ -126,7 +127,6 @@ struct Run {
 }
 
 #[derive(Debug, Args)]
-#[command(after_long_help = names())]
 struct Campaign {
     /// Number of seeds
     #[arg(long, default_value_t = 300)]

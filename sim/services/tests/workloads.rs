@@ -1,9 +1,11 @@
 //! Every workload holds and repeats, and its runs can be named, replayed and shrunk. `.ci/run` has longer campaigns.
 
+use klamm_sim::campaign::{CampaignOptions, Shard, campaign, rows};
 use klamm_sim::run::{Options, run};
 use klamm_sim::swarm::Size;
 use klamm_sim::trace::Detail;
 use klamm_sim::{replay, shrink, workload};
+use klamm_sim_host::{Checker, Cluster, Draw, Stage, Workload};
 
 fn options(name: &str, bug: Option<&str>) -> Options {
     klamm_sim_services::all().into_iter().for_each(workload::register);
@@ -67,4 +69,63 @@ fn a_fault_of_the_second_cluster_or_of_a_process_can_be_left_out() {
         "the first cluster keeps its own"
     );
     assert_ne!(less.digest, whole.digest);
+}
+
+/// Requires comparisons, and makes none.
+struct Idle;
+
+impl Workload for Idle {
+    fn name(&self) -> &str {
+        "idle"
+    }
+
+    fn description(&self) -> &str {
+        "nothing"
+    }
+
+    fn clusters(&self, _: &mut Draw) -> Vec<Cluster> {
+        vec![Cluster::new("default")]
+    }
+
+    fn start(&self, stage: &mut Stage) -> Box<dyn workload::Activity> {
+        stage.require_comparisons();
+        klamm_sim_host::host(stage, Vec::new(), Self)
+    }
+}
+
+impl Checker for Idle {
+    fn unfinished(&mut self, _: &mut Stage) -> Option<String> {
+        None
+    }
+}
+
+#[test]
+fn a_run_that_has_compared_nothing_fails() {
+    let workload = Some(workload::Selection::new(std::sync::Arc::new(Idle)));
+    let outcome = run(1, &Options { size: Size::Small, workload, ..Options::default() });
+    assert_eq!(outcome.failure.unwrap().code(), "EMPTY");
+}
+
+#[test]
+fn the_counts_of_a_campaign_survive_its_file_and_include_sasl() {
+    let run = Options { size: Size::One, ..options("reader", None) };
+    let options =
+        CampaignOptions { first_seed: 1, seeds: 10, jobs: 1, failures_max: 1, shard: Shard::default(), run };
+    let summary = campaign(&options, &|_| true);
+    assert!(summary.work().comparisons["STALE"] > 0 && summary.work().operations["SaslAuthenticate"] > 0);
+
+    let mut merged = rows::Merged::default();
+    merged.add(&rows::write(&options, &summary)).unwrap();
+    assert_eq!(merged.summary.work(), summary.work());
+}
+
+#[test]
+fn the_manual_has_each_workload_and_the_sentence_of_each_waiver() {
+    let page = include_str!("../../../docs/simulate/workloads.md");
+    for waiver in klamm_sim_host::waivers::ALL {
+        assert!(page.contains(&format!("| `{}` | {} |", waiver.name, waiver.contract)), "{}", waiver.name);
+    }
+    for workload in klamm_sim_services::all() {
+        assert!(page.contains(&format!("`{}`", workload.name())), "{}", workload.name());
+    }
 }

@@ -13,7 +13,6 @@ use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Source, Stage, Topic, Workload, host};
-use klamm_streams_core::OperatorFlaw;
 use serde_json::Value;
 
 use crate::client::{Choices, Clients, Request, Script};
@@ -28,8 +27,6 @@ const NAMES: [&str; 2] = ["Q", "Q_1"];
 const SERVERS: u32 = 2;
 const RESUME: &str = "RESUME ALL;";
 
-const SEQUENCE_RESET: Bug =
-    Bug::new("duplicate-sequence-reset", "a join store numbers its records from 1 again after a restart");
 const REPEATS_ROWS: Bug = Bug::new("query-without-transactions", "the query runs with at-least-once");
 const DROPS_BY_PREFIX: Bug =
     Bug::new("dropped-by-prefix", "a DROP also takes the query whose name begins with the given one");
@@ -55,7 +52,7 @@ impl Workload for Queries {
     }
 
     fn bugs(&self) -> &[Bug] {
-        &[SEQUENCE_RESET, REPEATS_ROWS, DROPS_BY_PREFIX]
+        &[REPEATS_ROWS, DROPS_BY_PREFIX]
     }
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
@@ -99,8 +96,6 @@ impl Workload for Queries {
 fn draw_config(stage: &mut Stage) -> klamm_sql_server::Config {
     let mut config = servers::draw_config(stage);
     config.processing_log.creates_topic = false;
-    config.thread.task.flaw =
-        stage.has_bug(SEQUENCE_RESET.name).then_some(OperatorFlaw::DuplicateSequenceReset);
 
     let guarantee = if stage.has_bug(REPEATS_ROWS.name) { "at_least_once" } else { "exactly_once_v2" };
     let random = &mut stage.draw().random;
