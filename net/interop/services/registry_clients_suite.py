@@ -54,6 +54,8 @@ def platform():
     return Platform("registry")
 
 
+# Only once: a second copy would truncate the files while the first client reads them.
+@functools.cache
 def installed(name, lock, *command):
     """Copies a project to the cache and runs its installer there, unless its files are unchanged. Returns the directory."""
     source, directory = os.path.join(SOURCE, name), os.path.join(install.cache(), f"registry-{name}")
