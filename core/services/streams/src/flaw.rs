@@ -16,7 +16,8 @@ pub enum OperatorFlaw {
     /// A windowed operator forgets its stream time in a restart (KAFKA-7994, KAFKA-9368).
     StreamTimeForgotten,
     /// Without a cache, the first update of an aggregate has the initial value as its old value, which a later regrouping
-    /// subtracts although it was never added. Kafka Streams 4.3 does this, so the comparison with it injects this bug.
+    /// subtracts although it was never added; and the update of a session of one instant has no old value.
+    /// The comparison with Kafka Streams 4.3 injects this bug.
     InitialValueSentAsOld,
 }
 

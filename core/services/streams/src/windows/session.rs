@@ -4,6 +4,7 @@ use super::aggregation::{Input, WindowAggregation};
 use super::{Window, Windowed};
 use crate::engine::Context;
 use crate::error::Result;
+use crate::flaw::OperatorFlaw;
 use crate::record::{Change, Data, Record};
 use crate::state::{Keys, WindowQuery};
 
@@ -39,7 +40,16 @@ impl<K: Data, VA: Data> WindowAggregation<K, VA> {
             let old = needs_old.then(|| self.store.read_value(cx, &session.value)).transpose()?;
             self.set_session(cx, input, session.window, Change::new(None, old))?;
         }
-        self.set_session(cx, input, merged, Change::new(aggregate, None))
+
+        // A session of one instant is updated without a tombstone, so a filter needs its old value to delete the row.
+        let needs_old =
+            merged == alone && cx.sends_old_values() && !cx.has_flaw(OperatorFlaw::InitialValueSentAsOld);
+        let old = neighbours
+            .first()
+            .filter(|_| needs_old)
+            .map(|session| self.store.read_value(cx, &session.value))
+            .transpose()?;
+        self.set_session(cx, input, merged, Change::new(aggregate, old))
     }
 
     fn set_session(
