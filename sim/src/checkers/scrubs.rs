@@ -70,7 +70,7 @@ fn overlooked(
 }
 
 /// The offset behind the last valid batch of a segment, if other bytes follow it.
-pub(super) fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
+fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
     while !bytes.is_empty() {
         let Some((size, next)) = valid_batch(bytes) else { return Some(offset) };
         (bytes, offset) = (&bytes[size..], next);
