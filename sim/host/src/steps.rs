@@ -1,4 +1,4 @@
-//! The steps of a process: the report counts them, and aimed faults strike between them.
+//! The steps of a process: the report counts them, and aimed faults are injected between them.
 
 use klamm_client::ClientEffect;
 use klamm_service::{Effect, HttpEffect, Level};
@@ -31,7 +31,7 @@ fn operation(effect: &Effect<Call>) -> Option<&'static str> {
 }
 
 impl Host {
-    /// Counts the steps among the effects of one input, and lets an aimed fault strike at one of them.
+    /// Counts the steps among the effects of one input, and injects an aimed fault at one of them.
     pub(crate) fn on_steps(&mut self, stage: &mut Stage, process: usize, effects: &[Effect<Call>]) {
         for effect in effects {
             let step = match effect {

@@ -1,6 +1,6 @@
 //! A node crashes or loses power inside a short window that random times rarely hit.
 //!
-//! A strike only chooses the window. The next node that enters it is hit.
+//! An injection only chooses the window. The next node that enters it is hit.
 
 use klamm_core::event::Event as Observation;
 

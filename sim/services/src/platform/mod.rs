@@ -1,4 +1,4 @@
-//! All services in one pipeline, while the balancer moves its partitions and faults strike every part.
+//! All services in one pipeline, while the balancer moves its partitions and faults are injected into every part.
 //!
 //! ```text
 //! PostgreSQL -> capture, transforms -> db.public.items -> SQL -> doubled -> JDBC sink -> table
