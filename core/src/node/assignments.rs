@@ -54,6 +54,9 @@ pub(crate) struct Assignments {
     damaged: SortedMap<TopicIdPartition, Offset>,
     /// Replicas that were cut, and whose leaders have not heard where they go on. They would count them for what they held before.
     restarted: SortedSet<TopicIdPartition>,
+    /// Lost replicas that may be back in their directory at the controller. The metadata still shows the earlier loss, so it
+    /// cannot confirm a new one: that is reported after the return has become visible.
+    returning: SortedSet<TopicIdPartition>,
     is_asking: bool,
     /// Nothing is sent before.
     retry_at: Option<Timestamp>,
@@ -110,6 +113,12 @@ impl Assignments {
         self.restarted.remove(&id);
     }
 
+    /// The replica has left this broker.
+    pub(crate) fn forget(&mut self, id: TopicIdPartition) {
+        self.forget_loss(id);
+        self.returning.remove(&id);
+    }
+
     /// Whether something is being done about records that a replica has lost.
     pub(crate) fn is_troubled(&self, id: TopicIdPartition) -> bool {
         self.lost.contains(&id) || self.damaged.contains_key(&id) || self.restarted.contains(&id)
@@ -138,11 +147,19 @@ impl Node {
         })
     }
 
+    /// Whether the metadata shows a replica as lost, and this broker has sent nothing that could have changed that.
+    pub(crate) fn is_lost_at_controller(&self, id: TopicIdPartition) -> bool {
+        self.known_directory(id) == LOST_DIRECTORY && !self.assignments.returning.contains(&id)
+    }
+
     /// Looks whether the controller knows where a replica lies, and what it has lost; if not, it is told with the next request.
     pub(crate) fn compare_directory(&mut self, id: TopicIdPartition) -> bool {
         let here = self.directory_here(id).and_then(|dir| self.directories[usize::from(dir)].id());
         let known = self.known_directory(id);
-        if known == LOST_DIRECTORY || here.is_none() {
+        if known != LOST_DIRECTORY || here.is_none() {
+            self.assignments.returning.remove(&id);
+        }
+        if self.is_lost_at_controller(id) || here.is_none() {
             self.assignments.lost.remove(&id);
         }
         let is_known =
@@ -166,6 +183,7 @@ impl Node {
         let place = |id| {
             let here = self.directory_here(id).map(Place::In)?;
             match (self.assignments.lost.contains(&id), self.assignments.damaged.contains_key(&id)) {
+                (true, _) if self.assignments.returning.contains(&id) => Some(here),
                 (true, _) => Some(Place::Lost),
                 // It does not lie there as long as what is damaged does.
                 (false, true) => None,
@@ -186,6 +204,11 @@ impl Node {
                 self.assignments.restarted.remove(&id);
             }
             return;
+        }
+        for (id, place) in &told {
+            if *place != Place::Lost && self.known_directory(*id) == LOST_DIRECTORY {
+                self.assignments.returning.insert(*id);
+            }
         }
         let request = self.assignment_request(&told);
         let asked = PeerCall::Directories(told);
@@ -251,6 +274,7 @@ impl Node {
                     // meanwhile that the replica has lost something.
                     let is_lost = self.assignments.lost.contains(&id);
                     let is_so = match place {
+                        Place::In(_) if is_lost && self.assignments.returning.contains(&id) => true,
                         Place::In(dir) => !is_lost && self.directory_here(id).is_none_or(|here| here == dir),
                         Place::Lost => is_lost,
                         Place::Restored => self.last_eligible(id) == Some(LastEligible::Restored),
@@ -259,7 +283,7 @@ impl Node {
                         self.assignments.untold.remove(&id);
                     }
                     // A repair has met further damage before its second report, so the metadata will not change.
-                    if is_so && place == Place::Lost && self.known_directory(id) == LOST_DIRECTORY {
+                    if is_so && place == Place::Lost && self.is_lost_at_controller(id) {
                         self.compare_directory(id);
                         self.arm_repair(now, id, 0);
                     }

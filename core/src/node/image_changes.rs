@@ -367,7 +367,7 @@ impl Node {
         self.unload_shares(now, fx, id);
         self.unload_shard(now, fx, id);
         self.opening.remove(&id);
-        self.assignments.forget_loss(id);
+        self.assignments.forget(id);
         self.repairs.forget(id);
         self.end_opening(fx, id);
         self.directories[usize::from(partition.dir)].held -= 1;

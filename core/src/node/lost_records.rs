@@ -17,7 +17,6 @@ use crate::disk::{DiskError, DiskErrorKind};
 use crate::edge::{Effect, Effects};
 use crate::event::{Event, Reason};
 use crate::flaw::Flaw;
-use crate::image::LOST_DIRECTORY;
 use crate::log::Lost;
 use crate::node::repair::LastEligible;
 use crate::node::{Node, Phase, RepairBug};
@@ -97,7 +96,7 @@ impl Node {
         let Some(lost) = self.partitions.get_mut(&id).and_then(|it| it.log.take_truncation_loss()) else {
             return;
         };
-        if self.known_directory(id) == LOST_DIRECTORY {
+        if self.is_lost_at_controller(id) {
             return self.tell_loss(fx, id, lost);
         }
         // A log that is not in use is not set aside. Damage that it still has is reported again once it is used.
