@@ -30,7 +30,7 @@ pub enum Cleanup {
 pub struct TopicSpec {
     /// How it is created.
     pub topic: NewTopic,
-    /// Whether a cluster with fewer online brokers than the replication factor uses all of them.
+    /// Whether a cluster with fewer registered brokers than the replication factor uses all of them.
     pub fits_cluster: bool,
     /// Whether several partitions are an error.
     pub needs_one_partition: bool,
@@ -173,7 +173,8 @@ pub(super) enum Next {
 pub(super) struct Plan {
     /// The topics that are not known to be ready.
     specs: BTreeMap<Str, TopicSpec>,
-    online_brokers: i16,
+    /// Fenced ones count: they are usually starting, and a topic keeps its replication factor for good.
+    brokers: i16,
     /// Whether this attempt has sent its creations.
     has_created: bool,
     /// The topics that are created blindly, because the client may not describe them.
@@ -193,8 +194,7 @@ impl Plan {
     pub(super) fn on_reply(&mut self, reply: AdminReply) -> Result<Next, SetupError> {
         match reply {
             AdminReply::Cluster(cluster) => {
-                let online = cluster.brokers.iter().filter(|broker| !broker.is_fenced).count();
-                self.online_brokers = online.try_into().unwrap_or(i16::MAX).max(1);
+                self.brokers = cluster.brokers.len().try_into().unwrap_or(i16::MAX).max(1);
                 (self.prepared.cluster_id, self.has_created) = (cluster.cluster_id, false);
                 self.hidden.clear();
                 Ok(self.describe())
@@ -260,7 +260,7 @@ impl Plan {
 
     fn new_topic(&self, name: &Str) -> NewTopic {
         let TopicSpec { topic, fits_cluster, .. } = &self.specs[name];
-        let most = if *fits_cluster { self.online_brokers } else { i16::MAX };
+        let most = if *fits_cluster { self.brokers } else { i16::MAX };
         NewTopic { replication_factor: topic.replication_factor.min(most), ..topic.clone() }
     }
 
@@ -271,7 +271,7 @@ impl Plan {
             match result {
                 Ok(_) => self.events.push(Event::info("topic created").with("topic", name.clone())),
                 Err(error) if error.code == ErrorCode::TOPIC_ALREADY_EXISTS => {}
-                // A broker was fenced after the cluster was described.
+                // All brokers are fenced, or one was unregistered after the cluster was described.
                 Err(error) if error.code == ErrorCode::INVALID_REPLICATION_FACTOR && fits_cluster => {
                     return Ok(Next::Retry);
                 }

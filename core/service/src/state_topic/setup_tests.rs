@@ -11,7 +11,7 @@ use klamm_wire::ErrorCode;
 use super::setup::{Next, Plan};
 use super::{Cleanup, PreparedTopics, SetupError, SetupStep, TopicSpec};
 
-/// A cluster of one broker with at most the topic `state`.
+/// A cluster of an online and a fenced broker, with at most the topic `state`.
 #[derive(Default)]
 struct Cluster {
     topic: Option<NewTopic>,
@@ -54,7 +54,7 @@ impl Cluster {
         if self.topic.is_some() {
             return Err(ErrorCode::TOPIC_ALREADY_EXISTS.into());
         }
-        if topic.replication_factor > 1 {
+        if topic.replication_factor > 2 {
             return Err(ErrorCode::INVALID_REPLICATION_FACTOR.into());
         }
         self.topic = Some(topic);
@@ -108,7 +108,7 @@ fn a_missing_topic_is_created_with_the_replicas_that_the_cluster_allows() {
 
     let prepared = cluster.prepare(TopicSpec { fits_cluster: true, ..spec }).unwrap();
     assert_eq!((&*prepared.cluster_id, prepared.config("state", "cleanup.policy")), ("c", Some("compact")));
-    assert_eq!(cluster.topic, Some(topic(1, "compact")));
+    assert_eq!(cluster.topic, Some(NewTopic { replication_factor: 2, ..topic(1, "compact") }));
 }
 
 #[test]
