@@ -95,15 +95,6 @@ pub(crate) fn check_copies(world: &mut World, node: NodeId, partition: &TopicPar
     }
 }
 
-/// The offset of a segment's first batch whose CRC is wrong, or whose magic byte is, which the CRC does not cover.
-fn first_unreadable(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
-    const MAGIC: usize = 16;
-    while let Some((size, next)) = scrubs::valid_batch(bytes).filter(|_| bytes[MAGIC] == 2) {
-        (bytes, offset) = (&bytes[size..], next);
-    }
-    (!bytes.is_empty()).then_some(offset)
-}
-
 /// A replica that still has a corrupt batch or an unfinished repair, in words.
 pub(crate) fn unrepaired(world: &World) -> Option<String> {
     let is_corrupted = |truth: &&Truth| world.faults.corruptions.iter().any(|it| it.partition == truth.name);
@@ -112,7 +103,7 @@ pub(crate) fn unrepaired(world: &World) -> Option<String> {
         truth.logs().filter(|(_, log)| log.opened).find_map(|(node, log)| {
             let disk = &world.machines[node].disk;
             let segments = disk.segments_by_base(log.dir, &name);
-            let mut corrupt = segments.iter().filter_map(|(base, bytes)| first_unreadable(*base, bytes));
+            let mut corrupt = segments.iter().filter_map(|(base, bytes)| scrubs::first_corrupt(*base, bytes));
             if let Some(offset) = corrupt.find(|offset| *offset >= log.start) {
                 return Some(format!("{name} is corrupt at offset {offset} on n{node}"));
             }

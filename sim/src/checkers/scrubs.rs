@@ -44,7 +44,7 @@ pub(crate) fn observe(world: &mut World, node: NodeId, event: &Event) {
 }
 
 /// How often the disk of a node has been damaged.
-fn damage(world: &World, node: NodeId) -> u64 {
+pub(super) fn damage(world: &World, node: NodeId) -> u64 {
     let counters = world.machines[node].disk.counters();
     counters.damaged_at_rest + counters.misdirected
 }
@@ -70,7 +70,7 @@ fn overlooked(
 }
 
 /// The offset behind the last valid batch of a segment, if other bytes follow it.
-fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
+pub(super) fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
     while !bytes.is_empty() {
         let Some((size, next)) = valid_batch(bytes) else { return Some(offset) };
         (bytes, offset) = (&bytes[size..], next);
@@ -78,10 +78,10 @@ fn first_corrupt(mut offset: Offset, mut bytes: &[u8]) -> Option<Offset> {
     None
 }
 
-/// The size of the first batch and the offset behind it, if it is complete and its CRC matches.
+/// The size of the first batch and the offset behind it, if it is complete and its magic byte and CRC are right.
 pub(crate) fn valid_batch(bytes: &[u8]) -> Option<(usize, Offset)> {
     let word = |at: usize| Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
     let size = usize::try_from(word(8)?).ok()?.checked_add(12).filter(|size| *size >= HEADER_SIZE)?;
     let next = i64::from_be_bytes(*bytes.first_chunk()?).checked_add(i64::from(word(23)?) + 1)?;
-    (crc32c::crc32c(bytes.get(21..size)?) == word(17)?).then_some((size, next))
+    (crc32c::crc32c(bytes.get(21..size)?) == word(17)? && bytes[16] == 2).then_some((size, next))
 }

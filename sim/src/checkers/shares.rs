@@ -64,6 +64,23 @@ pub(crate) fn subject(ledger: &Ledger, partition: PartitionId) -> Subject {
     ledger.subject(partition).and(Scope::topic(SHARE_TOPIC)).waivable_by(&LOST_SHARE_STATE)
 }
 
+/// The subject of a violation by the deliveries of one record. Of the share group's state, it depends only on that record's.
+fn record_subject(ledger: &Ledger, partition: PartitionId, offset: i64) -> Subject {
+    let record = Subject::of(Scope::partition(&ledger.partitions[partition].name).offset(offset));
+    let state = Scope::topic(SHARE_TOPIC);
+    let subject = if ledger.is_damaged(state.clone()) { record.and(state) } else { record };
+    subject.waivable_by(&LOST_SHARE_STATE)
+}
+
+/// The records of each partition up to the last one that a share group has delivered.
+pub(crate) fn delivered(ledger: &Ledger) -> Vec<Scope> {
+    let scopes = ledger.shares.iter().filter_map(|((_, partition), facts)| {
+        let (last, _) = facts.given.last_key_value()?;
+        Some(Scope::partition(&ledger.partitions[*partition].name).offsets(..=*last))
+    });
+    scopes.collect()
+}
+
 /// Records that a member was given in an answer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Given {
@@ -125,7 +142,7 @@ pub(crate) fn given(
     }
     for (offset, sentence) in found {
         let object = object(ledger, group, partition, offset);
-        let subject = subject(ledger, partition).granted_if(!is_binding, &DEPOSED_LEADER);
+        let subject = record_subject(ledger, partition, offset).granted_if(!is_binding, &DEPOSED_LEADER);
         ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
     }
 }

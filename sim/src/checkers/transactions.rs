@@ -137,7 +137,10 @@ pub(crate) fn check(
     transactions: &[Transaction],
     shown: &[SortedMap<u32, u32>],
 ) {
+    // A transaction that is committed and visible shows that earlier losses have no further consequences.
+    let mut sound_since = Time::default();
     for (number, transaction) in transactions.iter().enumerate() {
+        let own = ledger.transaction_subject_since(Some(transactor.id), transactor.partitions, sound_since);
         // The coordinator accepts nothing of the next transaction until all markers of this one are written.
         let ended = transactions.get(number + 2).map_or(now, |later| later.begun);
         let number = u32::try_from(number).expect("few transactions");
@@ -146,21 +149,18 @@ pub(crate) fn check(
         let object = format!("transaction {number} of {}", transactor.id);
         if times.iter().any(|times| *times > 1) {
             let sentence = format!("its records are duplicated; copies per partition: {}", plain(&times));
-            raise(
-                ledger,
-                Violation::new(Check::Dup, now, object.clone(), sentence),
-                &transactor.subject(ledger),
-            );
+            raise(ledger, Violation::new(Check::Dup, now, object.clone(), sentence), &own);
         }
         let outcome = transaction.outcome;
+        if outcome == Outcome::Committed && times.iter().all(|times| *times == 1) {
+            sound_since = transaction.begun;
+        }
         let Some(check) = outcome.breaks(some, all) else { continue };
         // Each partition that contradicts the outcome needs its own late marker.
         let subjects = |shows: bool| -> Vec<Subject> {
             let wrong = transactor.partitions.iter().zip(&times).filter(|(_, times)| (**times > 0) == shows);
             let names = wrong.map(|(partition, _)| &ledger.partitions[*partition].name);
-            names
-                .map(|name| transaction.with_late_markers(transactor.subject(ledger), name, shows, ended))
-                .collect()
+            names.map(|name| transaction.with_late_markers(own.clone(), name, shows, ended)).collect()
         };
         let is_covered = |subject: &Subject| ledger.waiver_for(check, now, subject).is_some();
         let subjects = subjects(match outcome {

@@ -95,6 +95,11 @@ impl Disk {
         self.tree.content(&Path::new(dir, format!("{log}/{file}")))
     }
 
+    /// The content of a file at the top of a log directory.
+    pub(crate) fn root_content(&self, dir: DirIndex, file: &str) -> Option<&[u8]> {
+        self.tree.content(&Path::new(dir, file))
+    }
+
     /// The contents of a log directory's journal.
     pub(crate) fn journal_files(&self, dir: DirIndex) -> impl Iterator<Item = &[u8]> {
         klamm_core::journal::FILES.iter().filter_map(move |name| self.tree.content(&Path::new(dir, *name)))

@@ -51,7 +51,7 @@ fn strike(world: &mut World, random: &mut Stream) -> Option<Blow> {
             let held = world.replicas.log_named(outdated, &metadata)?.end;
             let logs = world.machines[damaged].disk.logs_at_rest();
             let log = logs.iter().find(|log| log.name == metadata)?;
-            if log.vouched <= held || victim::is_unseen_by_voter(world, damaged, log) {
+            if log.vouched <= held || victim::must_spare_recent_writes(world, damaged, log) {
                 return None;
             }
             world.faults.damaged_voter = Stage::Done;

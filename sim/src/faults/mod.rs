@@ -281,8 +281,8 @@ pub struct Faults {
     /// The faults that the seed draws are skipped until the cluster has started.
     pub(crate) spares_start_up: bool,
     pub(crate) processes: processes::Processes,
-    /// No damage may look like a partial write, because the checks of a hosted workload allow no loss.
-    pub(crate) spares_recent_writes: bool,
+    /// If so, no damage may look like a partial write, because the checks of a hosted workload allow no loss.
+    pub(crate) hosts_workload: bool,
     /// Crashes that wait for their windows.
     aims: Vec<aimed::Aim>,
     pub(crate) rolling: Option<Rolling>,
@@ -424,6 +424,24 @@ impl World {
         self.note_healed(core.iter().copied());
     }
 
+    /// Separates all clients from all nodes, or ends that.
+    pub(crate) fn disconnect_clients(&mut self, is_disconnected: bool) {
+        let random = &mut Stream::new(0, "idle");
+        let clients: Vec<Host> = (0..self.client_count()).map(Host::Client).collect();
+        let nodes: Vec<Host> = (0..self.machines.len()).map(Host::Node).collect();
+        let change = match is_disconnected {
+            true => {
+                self.network.trouble(self.now(), IDLE, Links::between(&clients, &nodes), Trouble::Cut, random)
+            }
+            false => self.network.relieve(self.now(), IDLE),
+        };
+
+        self.on_links_changed(change, random);
+        self.tell(|| {
+            format!("** the clients are {}", if is_disconnected { "disconnected" } else { "reconnected" })
+        });
+    }
+
     fn calm(&mut self) {
         self.undo_by_hand();
         self.faults.until = self.now();
@@ -450,6 +468,8 @@ pub(crate) enum Rest {
 
 /// The cause of the trouble between the core and the rest, in the place of a fault's index.
 const OUTSIDE: usize = TABLE.len();
+/// The same for clients that are kept away from an idle cluster.
+const IDLE: usize = usize::MAX;
 
 /// A machine of the world.
 fn pick_machine(world: &World, random: &mut Stream) -> usize {

@@ -51,7 +51,7 @@ pub(super) fn harm_log(
 ) -> Option<String> {
     let mut logs = world.machines[node].disk.logs_at_rest();
     logs.retain(|log| {
-        wanted(&log.name) && has_others(world, node, &log.name) && !is_unseen_by_voter(world, node, log)
+        wanted(&log.name) && has_others(world, node, &log.name) && !must_spare_recent_writes(world, node, log)
     });
     let is_internal = |place: usize| logs[place].name.topic.starts_with("__");
     let places = (0..logs.len()).map(|place| (is_internal(place), place)).collect();
@@ -83,9 +83,9 @@ pub(super) fn has_others(world: &World, victim: NodeId, name: &TopicPartition) -
 
 /// Whether damage to a voter's metadata log might look like a torn end. The contract excuses what is lost then, and with lost
 /// metadata nothing is left to check. The same holds for every log of a cluster that hosts a workload.
-pub(super) fn is_unseen_by_voter(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
+pub(super) fn must_spare_recent_writes(world: &World, victim: NodeId, log: &LogAtRest) -> bool {
     let is_voter = &*log.name.topic == METADATA_TOPIC && world.machines[victim].config.roles.controller;
-    (is_voter || world.faults.spares_recent_writes)
+    (is_voter || world.faults.hosts_workload)
         && world.replicas.log_named(victim, &log.name).is_none_or(|held| held.synced_end > log.vouched)
 }
 

@@ -8,6 +8,7 @@ use klamm_core::types::{LeaderEpoch, OFFSETS_TOPIC, Offset, TRANSACTION_TOPIC, T
 use super::excuse::Excuse;
 use super::{Ledger, PartitionId};
 use crate::checkers::Check;
+use crate::clock::Time;
 use crate::network::NodeId;
 use crate::waivers::{LOST_TRANSACTION_STATE, Scope, Subject};
 
@@ -78,7 +79,7 @@ impl Ledger {
             self.moment += 1;
             self.lose_offsets(loss.log.partition);
         }
-        self.grant_lost_state(&loss.log);
+        self.grant_lost_state(&loss.log, loss.from);
         self.losses.all.push((self.moment, loss));
     }
 
@@ -102,9 +103,21 @@ impl Ledger {
 
     /// The subject of a violation by the transactions of an id, or of any id, in these partitions.
     pub(crate) fn transaction_subject(&self, id: Option<&str>, partitions: &[PartitionId]) -> Subject {
+        self.transaction_subject_since(id, partitions, Time::default())
+    }
+
+    /// The same, if only a loss at or after `since` can explain it.
+    pub(crate) fn transaction_subject_since(
+        &self,
+        id: Option<&str>,
+        partitions: &[PartitionId],
+        since: Time,
+    ) -> Subject {
         let state = Subject::of(id.map_or_else(|| Scope::topic(TRANSACTION_TOPIC), Scope::transactional_id));
         let scopes = partitions.iter().map(|partition| Scope::partition(&self.partitions[*partition].name));
-        scopes.fold(state, Subject::and).waivable_by(&LOST_TRANSACTION_STATE)
+        scopes
+            .fold(state.during(since..), |subject, scope| subject.and(scope).during(since..))
+            .waivable_by(&LOST_TRANSACTION_STATE)
     }
 
     /// Whether a waiver covers the transactions of an id, or of any id, in these partitions.

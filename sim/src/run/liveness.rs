@@ -6,6 +6,7 @@
 
 use klamm_core::types::{BrokerId, TopicPartition};
 
+use super::idle;
 use super::phases::{demand, wait_for_ready};
 use crate::checkers::{Check, Violation};
 use crate::clients::decider::Decider;
@@ -51,6 +52,8 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
             format!("{} not ready", plain(&unready.collect::<Vec<_>>()))
         },
     );
+    let is_idle = idle::is_drawn(world, plan);
+    let served = served.and_then(|()| if is_idle { idle::recover(world, &core) } else { Ok(()) });
     let served = served.and_then(|()| serve(world, plan, &core));
     match served {
         Err(violation)
@@ -230,10 +233,10 @@ fn reassignment(world: &World, healed: &[BrokerId]) -> Option<(PartitionId, Vec<
 }
 
 /// Looks now and then what is `missing`, until nothing is.
-fn demand_all(
+pub(super) fn demand_all(
     world: &mut World,
     what: &str,
-    missing: fn(&mut World) -> Option<String>,
+    missing: impl Fn(&mut World) -> Option<String>,
 ) -> Result<(), Violation> {
     let mut look_at = world.now();
     let is_done = |world: &mut World| {

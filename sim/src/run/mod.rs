@@ -1,6 +1,7 @@
 //! One run: a seed, chaos, healing, and the question whether everything that was promised is there.
 
 mod damage;
+mod idle;
 pub(crate) mod liveness;
 pub(crate) mod phases;
 

@@ -4,7 +4,7 @@ use klamm_core::edge::Input;
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::TopicIdPartition;
 
-use super::{damage, liveness};
+use super::{damage, idle, liveness};
 use crate::checkers::copies::{self, Copy};
 use crate::checkers::{Check, Violation, check_all};
 use crate::checkers::{derived, figures};
@@ -72,6 +72,10 @@ pub(super) fn play(world: &mut World, plan: &Plan) -> Result<(), Violation> {
         return damage::finish(world, plan);
     }
     liveness::serve_from_core(world, plan)?;
+    if idle::is_drawn(world, plan) {
+        world.heal();
+        idle::recover(world, &Vec::from_iter(0..plan.machines.len()))?;
+    }
     finish(world, plan.luck, &plan.brokers(), |_| Ok(())).map(drop)
 }
 

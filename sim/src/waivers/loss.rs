@@ -1,9 +1,9 @@
 //! Waivers for data loss that the contract allows, and for its consequences.
 
-use klamm_core::types::{OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC, TopicPartition};
+use klamm_core::types::{OFFSETS_TOPIC, Offset, SHARE_TOPIC, TRANSACTION_TOPIC, TopicPartition};
 
 use super::{Scope, Subject, Waiver};
-use crate::checkers::Check;
+use crate::checkers::{Check, shares};
 use crate::ledger::{Excuse, Ledger};
 
 pub(super) const ALL: &[&Waiver] = &[
@@ -72,7 +72,8 @@ pub const LOST_GROUP_STATE: Waiver = Waiver {
                groups.",
 };
 
-/// Granted from an allowed loss on, for the partition of data or of `__transaction_state`.
+/// Granted for the moment of an allowed loss, for the partition of data or of `__transaction_state`. It does not reach beyond a
+/// later transaction of the same id that is committed and visible.
 pub const LOST_TRANSACTION_STATE: Waiver = Waiver {
     name: "lost-transaction-state",
     checks: &[Check::Ato, Check::Abr, Check::Dup, Check::Exo, Check::Grp, Check::Ret, Check::Live],
@@ -80,7 +81,8 @@ pub const LOST_TRANSACTION_STATE: Waiver = Waiver {
                be partial, be repeated, or stay open.",
 };
 
-/// Granted from an allowed loss on, for the partition of data or of `__share_group_state`.
+/// Granted from the first lost offset of a partition. A loss in `__share_group_state` covers start offsets, and the records that
+/// had been delivered.
 pub const LOST_SHARE_STATE: Waiver = Waiver {
     name: "lost-share-state",
     checks: &[Check::Shr, Check::Live],
@@ -118,15 +120,20 @@ impl Subject {
 
 impl Ledger {
     /// Committed records of a log are lost, as the contract allows: grants the waivers for the state that they held.
-    pub(crate) fn grant_lost_state(&mut self, log: &TopicPartition) {
+    pub(crate) fn grant_lost_state(&mut self, log: &TopicPartition, from: Offset) {
         let (now, scope) = (self.expiry.now, Scope::partition(log));
         match &*log.topic {
             OFFSETS_TOPIC => self.grant(&LOST_GROUP_STATE, scope, now..=now),
-            TRANSACTION_TOPIC => self.grant(&LOST_TRANSACTION_STATE, scope, now..),
-            SHARE_TOPIC => self.grant(&LOST_SHARE_STATE, scope, now..),
-            _ => {
-                self.grant(&LOST_TRANSACTION_STATE, scope.clone(), now..);
+            TRANSACTION_TOPIC => self.grant(&LOST_TRANSACTION_STATE, scope, now..=now),
+            SHARE_TOPIC => {
                 self.grant(&LOST_SHARE_STATE, scope, now..);
+                for delivered in shares::delivered(self) {
+                    self.grant(&LOST_SHARE_STATE, delivered, now..);
+                }
+            }
+            _ => {
+                self.grant(&LOST_TRANSACTION_STATE, scope.clone(), now..=now);
+                self.grant(&LOST_SHARE_STATE, scope.offsets(from..), now..);
             }
         }
     }

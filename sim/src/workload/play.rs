@@ -74,7 +74,7 @@ pub(crate) fn play(
     let (clusters, plans): (Vec<Cluster>, Vec<Plan>) = plans(seed, options, selection).into_iter().unzip();
     let begin = |plan: &Plan| {
         let mut world = world_for(plan, options);
-        world.faults.spares_recent_writes = true;
+        world.faults.hosts_workload = true;
         prepare(&mut world);
         phases::begin(&mut world, plan);
         world

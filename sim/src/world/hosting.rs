@@ -78,7 +78,9 @@ impl World {
     /// The effective `min.insync.replicas` of a workload's partition, whose replicas and settings the workload chooses.
     pub(super) fn hosted_min_isr(&self, truth: &Truth) -> Option<usize> {
         let name = &truth.name;
-        if truth.terms.min_isr <= 1 || truth.workload.is_some() || name.topic.starts_with("__") {
+        let is_hosted =
+            self.faults.hosts_workload && truth.workload.is_none() && !name.topic.starts_with("__");
+        if !is_hosted || truth.terms.min_isr <= 1 {
             return None;
         }
 

@@ -121,6 +121,8 @@ pub struct World {
     pub(crate) fencing: Option<Box<crate::fencing::Monitor>>,
     /// Disks as they were at some moment, to be put back.
     pub(crate) images: SortedMap<NodeId, DiskImage>,
+    /// The logs of each node whose derived files are due for a comparison.
+    pub(crate) rewritten: SortedMap<NodeId, klamm_core::sorted::SortedSet<klamm_core::types::TopicPartition>>,
     hash: Hash128,
     events: u64,
     /// A run is given up after so many.
@@ -175,6 +177,7 @@ impl World {
             faults: crate::faults::Faults::default(),
             fencing: None,
             images: SortedMap::new(),
+            rewritten: SortedMap::new(),
             hash: Hash128::default(),
             events: 0,
             events_max: u64::MAX,
@@ -307,6 +310,7 @@ impl World {
         match event {
             Event::Disk(node, token) => {
                 self.on_disk(node, token);
+                crate::checkers::derived::on_disk_step(self, node);
                 crate::faults::aimed::on_disk_step(self, node);
             }
             Event::Packet(token) => self.on_packet(token),

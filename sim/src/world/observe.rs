@@ -45,6 +45,7 @@ impl World {
         }
         self.watch_replica(index, event);
         scrubs::observe(self, index, event);
+        crate::checkers::derived::observe(self, index, event);
         crate::faults::aimed::on_observation(self, index, event);
         if let Observation::LogDirFailed { dir, .. } = event {
             self.on_directory_failed(index, *dir);

@@ -3,16 +3,18 @@
 //! A wrong index, producer snapshot or epoch checkpoint harms a client only after a second rare event, so the files are compared
 //! directly. Replicas with the same batches then also agree with each other. The formats are parsed here, without the broker's code.
 
+mod checkpoints;
 mod indexes;
 mod producers;
 #[cfg(test)]
 mod tests;
 
 use bytes::Bytes;
+use klamm_core::event::Event;
 use klamm_core::types::{Offset, TopicPartition};
 use klamm_wire::batch::{BatchView, Batches};
 
-use super::Check;
+use super::{Check, scrubs};
 use crate::network::NodeId;
 use crate::world::World;
 
@@ -34,6 +36,7 @@ struct Files {
     start: Offset,
     segments: Vec<Segment>,
     epochs: String,
+    checkpoints: Vec<checkpoints::Entry>,
 }
 
 impl Files {
@@ -58,7 +61,12 @@ impl Files {
             disk.segments_by_base(log.dir, &name).into_iter().map(segment).collect();
         segments.sort_unstable_by_key(|segment| segment.base);
         let epochs = String::from_utf8_lossy(&file("leader-epoch-checkpoint")).into_owned();
-        Some(Self { start: log.start, segments, epochs })
+        Some(Self {
+            start: log.start,
+            segments,
+            epochs,
+            checkpoints: checkpoints::read(disk, partition, log),
+        })
     }
 
     /// The files of the active segment are written when it is rolled, and recovery rebuilds them.
@@ -69,6 +77,7 @@ impl Files {
     fn compare(&self) -> Result<(), String> {
         self.closed().iter().try_for_each(indexes::compare)?;
         producers::compare(self)?;
+        self.checkpoints.iter().try_for_each(checkpoints::Entry::compare)?;
         self.compare_epochs()
     }
 
@@ -93,18 +102,43 @@ impl Files {
     }
 }
 
+fn check_replica(world: &mut World, node: NodeId, partition: &TopicPartition) {
+    if let Some(sentence) = Files::read(world, node, partition).and_then(|files| files.compare().err()) {
+        world.ledger.raise_in(Check::Div, world.now(), partition, format!("on n{node}, {sentence}"));
+    }
+}
+
 /// Compares the files of every replica whose disk is idle.
 pub(crate) fn check(world: &mut World) {
-    let mut differences = Vec::new();
-    for truth in world.replicas.partitions() {
-        for (node, _) in truth.logs() {
-            let difference = Files::read(world, node, &truth.name).and_then(|files| files.compare().err());
-            differences
-                .extend(difference.map(|sentence| (truth.name.clone(), format!("on n{node}, {sentence}"))));
-        }
+    let partitions = world.replicas.partitions().iter();
+    let replicas: Vec<_> =
+        partitions.flat_map(|truth| truth.logs().map(|(node, _)| (node, truth.name.clone()))).collect();
+    for (node, partition) in replicas {
+        check_replica(world, node, &partition);
+    }
+}
+
+/// Notes a log whose files are rewritten, because the next restart or compaction could hide a wrong result.
+pub(crate) fn observe(world: &mut World, node: NodeId, event: &Event) {
+    if let Event::LogLoaded { partition, .. }
+    | Event::LogTruncated { partition, .. }
+    | Event::LogCompacted { partition, .. }
+    | Event::ReplicaMoved { partition, .. } = event
+        && world.fencing.is_some()
+    {
+        world.rewritten.entry(node).or_default().insert(partition.clone());
+    }
+}
+
+/// Compares the rewritten logs of a node once its disk is idle. A damaged disk is compared only after its repair, by the audit.
+pub(crate) fn on_disk_step(world: &mut World, node: NodeId) {
+    let machine = &world.machines[node];
+    if !world.rewritten.contains_key(&node) || !machine.is_ready() || machine.disk.backlog() > 0 {
+        return;
     }
 
-    for (partition, sentence) in differences {
-        world.ledger.raise_in(Check::Div, world.now(), &partition, sentence);
+    let partitions = world.rewritten.remove(&node).filter(|_| scrubs::damage(world, node) == 0);
+    for partition in partitions.unwrap_or_default().iter() {
+        check_replica(world, node, partition);
     }
 }

@@ -23,6 +23,7 @@ fn a_wrong_entry_in_each_kind_of_file_is_found() {
         }),
         ("the open transaction", |files| change(files, |segment| &mut segment.snapshot, 8)),
         ("the latest batch", |files| change(files, |segment| &mut segment.snapshot, 33)),
+        ("recovery-point", |files| files.checkpoints.iter_mut().for_each(|entry| entry.offset += 1)),
         ("the epoch checkpoint", |files| files.epochs.push_str("99 1\n")),
     ];
     for seed in 1..=60 {

@@ -140,6 +140,40 @@ fn lost_transaction_state_covers_only_its_ids_and_partitions() {
     }
 }
 
+#[test]
+fn lost_share_state_covers_only_the_records_that_were_lost_or_delivered() {
+    boundary(&LOST_SHARE_STATE, 5, &[4], |scene, offset| {
+        scene.ledger.grant_lost_state(&name("t", 0), 5);
+        scene.deliver(offset, 3);
+    });
+    boundary(&LOST_SHARE_STATE, 5, &[6], |scene, offset| {
+        scene.deliver(5, 1);
+        scene.lose(klamm_core::types::SHARE_TOPIC, 0);
+        scene.deliver(offset, 3);
+    });
+}
+
+#[test]
+fn lost_transaction_state_ends_with_the_next_sound_transaction() {
+    boundary(&LOST_TRANSACTION_STATE, 1, &[0], |scene, visible| {
+        scene.lose("t", 0);
+        let all = [0, 1].map(|epoch| Transaction {
+            outcome: Outcome::Committed,
+            producer: (7, epoch),
+            begun: scene.tick(),
+            is_old: false,
+        });
+        let (now, shown) = (scene.tick(), [(visible, 1)].into_iter().collect());
+        transactions::check(
+            &mut scene.ledger,
+            now,
+            &Transactor { id: "a", partitions: &[0] },
+            &all,
+            &[shown],
+        );
+    });
+}
+
 /// What a late marker meets.
 #[derive(Clone, Copy, Debug)]
 struct Late {
