@@ -5,7 +5,7 @@ use std::fmt;
 use klamm_client::admin::AdminError;
 use klamm_common::types::Offset;
 use klamm_service::state_topic::{ClusterAccess, SetupError, TopicSetup, TopicSpec};
-use klamm_service::{Cx, Event, Input, Timestamp, earliest};
+use klamm_service::{Cx, Event, Input, Timestamp, earliest, isolate};
 use klamm_wire::Str;
 
 use crate::config::Config;
@@ -287,7 +287,9 @@ impl Job {
                 request
                     .goals
                     .retain(|goal| !(goal.is_about_racks() && Flaw::RacksIgnored.is_on(shared.config.flaw)));
-                self.report.plan = plan(model, &request).map_err(JobError::Plan)?;
+                let planned = isolate(|| plan(model, &request))
+                    .unwrap_or_else(|panic| Err(PlanError::Invalid(panic.to_string())));
+                self.report.plan = planned.map_err(JobError::Plan)?;
                 order.sort(model, &mut self.report.plan.moves);
                 let cordons = cordons(model, &request);
                 if !order.executes

@@ -32,6 +32,7 @@ pub(crate) enum Code {
     TooLarge = 42209,
     InvalidRuleSet = 42210,
     ContextNotEmpty = 42211,
+    Internal = 500,
     Store = 50001,
     Timeout = 50002,
     Forwarding = 50003,

@@ -6,6 +6,7 @@ use klamm_client::ErrorClass;
 use klamm_client::admin::{AdminCall, AdminError, ApiError};
 use klamm_client::producer::SendError;
 use klamm_service::http::StatusCode;
+use klamm_service::isolate;
 use klamm_wire::{ErrorCode, Str};
 
 /// The `error_code` of a response. A code with five digits begins with its HTTP status.
@@ -35,6 +36,7 @@ impl Code {
     pub(crate) const CONSUMER_CONFIG: Self = Self(42204);
     pub(crate) const INVALID_SCHEMA: Self = Self(42205);
     pub(crate) const OVERLOADED: Self = Self(429);
+    const INTERNAL: Self = Self(500);
     pub(crate) const KAFKA: Self = Self(50002);
     pub(crate) const RETRIABLE: Self = Self(50003);
 
@@ -153,3 +155,19 @@ impl From<Error> for Stop {
 }
 
 pub(crate) type Step<T> = Result<T, Stop>;
+
+/// Runs a part of a request that changes nothing in the proxy, so that its panic fails only that request.
+pub(crate) fn isolated<T>(work: impl FnOnce() -> T) -> Result<T, Error> {
+    isolate(work).map_err(|panic| Code::INTERNAL.because(panic))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_becomes_the_error_of_its_request() {
+        let error = isolated::<()>(|| panic!("broken")).unwrap_err();
+        assert_eq!((error.code.status().as_u16(), &*error.message), (500, "internal error: broken"));
+    }
+}

@@ -8,7 +8,7 @@ use klamm_schema_client::Writer;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use crate::error::{Code, Error};
+use crate::error::{Code, Error, isolated};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
@@ -104,9 +104,7 @@ impl Encoder {
             Self::Schema(writer) => {
                 let mut bytes = Vec::new();
                 writer.write_frame(&mut bytes);
-                writer
-                    .codec
-                    .write_json(data.get(), &mut bytes)
+                isolated(|| writer.codec.write_json(data.get(), &mut bytes))?
                     .map_err(|error| Code::CONVERSION.because(error))?;
                 Cow::Owned(bytes)
             }

@@ -13,7 +13,7 @@ use klamm_service::{
 
 use crate::config::Config;
 use crate::consumer::{Consumers, task_of};
-use crate::error::{Code, Error, Step, Stop};
+use crate::error::{Code, Error, Step, Stop, isolated};
 use crate::produce::{Jobs, Results};
 use crate::request::{Calls, JSON, Request, Response, Work};
 use crate::routes::{self, Action, Found};
@@ -270,9 +270,9 @@ impl Proxy {
         }
         request.calls.next.set(0);
         match action {
-            Action::Admin(handler) => Ok(request.respond(&handler(request)?)),
+            Action::Admin(handler) => Ok(request.respond(&isolated(|| handler(request))??)),
             Action::ChangeTopic(handler) => {
-                let body = handler(request)?;
+                let body = isolated(|| handler(request))??;
                 (0..cx.instance.tasks)
                     .filter(|task| *task != cx.instance.task)
                     .for_each(|task| cx.message(task, ""));

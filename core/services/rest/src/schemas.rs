@@ -7,7 +7,7 @@ use klamm_service::{Cx, Input};
 use klamm_wire::Str;
 
 use crate::config::Config;
-use crate::error::{Code, Error, Step, Stop};
+use crate::error::{Code, Error, Step, Stop, isolated};
 use crate::formats::{Encoder, Format};
 use crate::proxy::Part;
 
@@ -93,7 +93,8 @@ impl Schemas {
     ) -> Step<()> {
         let (reader, payload) =
             self.registry()?.reader(cx, "", bytes, header).map_err(|error| self.stop(part, error))?;
-        Ok(reader.codec.to_json(payload, out).map_err(|error| Code::CONVERSION.because(error))?)
+        Ok(isolated(|| reader.codec.to_json(payload, out))?
+            .map_err(|error| Code::CONVERSION.because(error))?)
     }
 
     fn subject(

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 use klamm_schema::Format;
-use klamm_service::RequestHead;
 use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ALLOW, CONTENT_TYPE};
 use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
+use klamm_service::{RequestHead, isolate};
 use serde_json::json;
 
 use super::call::Call;
@@ -133,7 +133,10 @@ endpoints! {
 impl Endpoint {
     /// The response, and the records that must be committed before it is sent.
     pub(crate) fn execute(&self, mut call: Call<'_>) -> (Response, Vec<Record>) {
-        match (self.handler)(&mut call) {
+        // A handler only reads the state, and its records are dropped with its error.
+        match isolate(|| (self.handler)(&mut call))
+            .unwrap_or_else(|panic| Err(Code::Internal.because(panic.to_string())))
+        {
             Ok(response) => (response, call.records),
             Err(error) => (error.into(), Vec::new()),
         }
@@ -202,4 +205,37 @@ fn version(_: &mut Call<'_>) -> Result<Response> {
 
 fn types(_: &mut Call<'_>) -> Result<Response> {
     Ok(Response::json(&Format::ALL.iter().map(|format| format.name()).collect::<Vec<_>>()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::Sources;
+
+    #[test]
+    fn a_panic_fails_its_request_and_writes_nothing() {
+        let head = RequestHead::new("POST".parse().unwrap(), "/subjects/s/versions".parse().unwrap());
+        let Ok((endpoint, request)) = route(Box::new(head), r#"{"schema":"\"int\""}"#.into()) else {
+            panic!("no route")
+        };
+        let handler = |call: &mut Call<'_>| {
+            let own = ENDPOINTS.iter().find(|endpoint| {
+                endpoint.method == "POST" && endpoint.path == "/subjects/{subject}/versions"
+            });
+            (own.unwrap().handler)(call)?;
+            panic!("after {} record", call.records.len().min(1))
+        };
+
+        let (state, mut parser, config) = Default::default();
+        let sources = Sources {
+            state: &state,
+            parser: &mut parser,
+            config: &config,
+            cluster_id: "c",
+            skips_compatibility: false,
+        };
+        let (response, records) = Endpoint { handler, ..*endpoint }.execute(Call::new(&request, sources));
+        assert_eq!((response.head.status.as_u16(), records.len()), (500, 0));
+        assert!(str::from_utf8(&response.body).unwrap().contains("internal error: after 1 record"));
+    }
 }
