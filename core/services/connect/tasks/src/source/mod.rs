@@ -45,12 +45,14 @@ pub(crate) struct SourceJob {
     /// Until the task runs.
     producer: Option<Client<ExtendedProducer>>,
     is_paused: bool,
+    /// A pause is not reported yet, because the task still polls until its connector ends the transaction.
+    is_pausing: bool,
 }
 
 impl SourceJob {
     pub(crate) fn new(cx: &mut Cx<'_>, launch: Launch, is_paused: bool) -> Self {
         let endpoints = Endpoints::define(cx, &launch.settings, &launch.connector);
-        Self { launch, endpoints, phase: Phase::Connecting, producer: None, is_paused }
+        Self { launch, endpoints, phase: Phase::Connecting, producer: None, is_paused, is_pausing: false }
     }
 
     fn start(&mut self, cx: &mut Cx<'_>, outbox: &mut Outbox<'_>, mut input: Input) -> Result<(), Error> {
@@ -142,7 +144,12 @@ impl Job for SourceJob {
         match &mut self.phase {
             Phase::Running(running) => {
                 running.is_paused = self.is_paused;
-                running.handle(cx, outbox, input)
+                running.handle(cx, outbox, input)?;
+                if self.is_pausing && !running.awaits_connector() {
+                    self.is_pausing = false;
+                    outbox.state(true);
+                }
+                Ok(())
             }
             Phase::Stopped => Ok(()),
             _ => self.start(cx, outbox, input),
@@ -151,7 +158,9 @@ impl Job for SourceJob {
 
     fn pause(&mut self, outbox: &mut Outbox<'_>, is_paused: bool) {
         let has_changed = std::mem::replace(&mut self.is_paused, is_paused) != is_paused;
-        if has_changed && (is_paused || matches!(self.phase, Phase::Running(_))) {
+        self.is_pausing =
+            is_paused && matches!(&self.phase, Phase::Running(running) if running.awaits_connector());
+        if has_changed && !self.is_pausing && (is_paused || matches!(self.phase, Phase::Running(_))) {
             outbox.state(is_paused);
         }
     }

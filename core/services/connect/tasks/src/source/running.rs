@@ -137,6 +137,11 @@ impl Running {
         Ok(())
     }
 
+    /// Whether only the connector can end the open transaction.
+    pub(super) fn awaits_connector(&self) -> bool {
+        self.committer.awaits_connector()
+    }
+
     fn may_poll(&self) -> bool {
         self.phase == Phase::Working
             && (!self.is_paused || self.committer.awaits_connector())
