@@ -244,7 +244,9 @@ impl Run {
                     .next("--trace shows what happened instead"))
             }
             (Some(violation), _) => {
-                Err(Failure::new(Exit::Violation, format!("{name} found a violation"), violation))
+                // The output above has the whole sentence.
+                let why = format!("{} at {}: {}", violation.code(), violation.time, violation.object);
+                Err(Failure::new(Exit::Violation, format!("{name} found a violation"), why))
             }
             (None, Err(sentence)) => {
                 Err(Failure::new(Exit::Failure, format!("{name} did not have the expected result"), sentence))
