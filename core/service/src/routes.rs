@@ -90,18 +90,24 @@ impl<E: RouteEntry> RouteTable<E> {
     }
 
     fn matches(&self, entry: &E, path: &[impl AsRef<str>]) -> bool {
-        let mut given = path.iter().map(AsRef::as_ref);
-        for segment in segments(entry.path()) {
-            let Some(text) = given.next() else { return false };
-            match parameter(segment) {
-                Some(name) if name.ends_with("...") => return true,
-                Some(_) => {}
-                None if segment == text || (self.ignores_case && segment.eq_ignore_ascii_case(text)) => {}
-                None => return false,
-            }
-        }
-        given.next().is_none()
+        matches(entry.path(), path, self.ignores_case)
     }
+}
+
+/// Whether the segments of a path fit a [template](RouteEntry::path).
+#[doc(hidden)]
+pub fn matches(template: &'static str, path: &[impl AsRef<str>], ignores_case: bool) -> bool {
+    let mut given = path.iter().map(AsRef::as_ref);
+    for segment in segments(template) {
+        let Some(text) = given.next() else { return false };
+        match parameter(segment) {
+            Some(name) if name.ends_with("...") => return true,
+            Some(_) => {}
+            None if segment == text || (ignores_case && segment.eq_ignore_ascii_case(text)) => {}
+            None => return false,
+        }
+    }
+    given.next().is_none()
 }
 
 fn segments(path: &'static str) -> impl Iterator<Item = &'static str> {

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_common::types::BrokerId;
 use klamm_core::image::MetadataImage;
-use klamm_service::{DEFAULT_CLUSTER, Event, Str};
+use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, Str};
 use klamm_sim_host::waivers::LATE_REQUEST;
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, committed_records};
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::{Request, Response};
 
 use crate::TOPIC;
-use crate::driver::LATE_TOPIC;
+use crate::driver::{LATE_TOPIC, Script};
+use crate::inspector::{INSPECTED, PROPOSAL};
+use crate::limits::{LIMIT, Limits};
 
 const LOST: CheckCode =
     CheckCode::new("MISSING", "an acknowledged record is missing after partitions have moved");
@@ -24,16 +26,17 @@ const EXECUTOR: CheckCode =
     CheckCode::new("EXECUTOR", "an executor changed the cluster after another had claimed the plan");
 const CORDON: CheckCode =
     CheckCode::new("CORDON", "a drained broker is not cordoned, or a cordoned one got a new partition");
-pub(crate) const CHECKS: [CheckCode; 6] = [LOST, GOAL, THROTTLE, FOREIGN, EXECUTOR, CORDON];
+pub(crate) const CHECKS: [CheckCode; 8] = [LOST, GOAL, THROTTLE, FOREIGN, EXECUTOR, CORDON, LIMIT, PROPOSAL];
 
 /// The operations of IncrementalAlterConfigs that add a setting.
-const SET_OR_APPEND: [i8; 2] = [0, 2];
+pub(crate) const SET_OR_APPEND: [i8; 2] = [0, 2];
 /// After these errors, the controller may still commit the change.
 const UNKNOWN_OUTCOMES: [ErrorCode; 2] = [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_CONTROLLER];
 
 #[derive(Debug)]
 pub(crate) struct BalanceChecker {
     drained: Option<BrokerId>,
+    limits: Limits,
     acknowledged: BTreeSet<u64>,
     /// The highest epoch that was claimed, and by whom.
     executor: Option<(i64, Origin)>,
@@ -46,9 +49,11 @@ pub(crate) struct BalanceChecker {
 }
 
 impl BalanceChecker {
-    pub(crate) fn new(drained: Option<BrokerId>) -> Self {
+    pub(crate) fn new(stage: &mut Stage, script: &Script) -> Self {
+        klamm_balancer::endpoints().for_each(|endpoint| stage.count(endpoint, 0));
+        let (drained, limits) = (script.drained, Limits::new(script.moves_max));
         let (acknowledged, unconfirmed, waived) = Default::default();
-        Self { drained, acknowledged, executor: None, unconfirmed, waived, cordoned: None }
+        Self { drained, limits, acknowledged, executor: None, unconfirmed, waived, cordoned: None }
     }
 
     fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
@@ -58,6 +63,12 @@ impl BalanceChecker {
             || self.waived.iter().any(|(name, key)| **name == *resource && setting.starts_with(&**key));
         match event.name {
             "acknowledged" => self.acknowledged.extend(event.integer("number").map(i64::cast_unsigned)),
+            INSPECTED => {
+                stage.compared(PROPOSAL, 1);
+                if let Some((request, difference)) = event.text("request").zip(event.text("difference")) {
+                    stage.violate(PROPOSAL, request, difference);
+                }
+            }
             "executing a plan" => {
                 self.executor =
                     self.executor.take().max(event.integer("epoch").map(|it| (it, origin.clone())))
@@ -138,7 +149,13 @@ impl BalanceChecker {
 impl Checker for BalanceChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         let is_balancer = origin.process.starts_with("balancer");
+        if is_balancer {
+            self.limits.observe(stage, origin, observation);
+        }
         match observation {
+            Observation::HttpSent(_, HttpEffect::Request(head, _)) => {
+                stage.count(head.uri.path().rsplit('/').next().unwrap_or_default(), 1)
+            }
             Observation::Event(event) => self.on_event(stage, origin, event),
             Observation::Request(request) if is_balancer => self.on_request(stage, origin, request),
             Observation::Response {

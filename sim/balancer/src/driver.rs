@@ -20,7 +20,7 @@ use crate::{BALANCERS, TOPIC};
 pub(crate) const STOP: &str = "stop_proposal_execution?force_stop=false";
 /// The topic that is created after the last drain.
 pub(crate) const LATE_TOPIC: &str = "late";
-const TASK_HEADER: HeaderName = HeaderName::from_static("user-task-id");
+pub(crate) const TASK_HEADER: HeaderName = HeaderName::from_static("user-task-id");
 const RETRY_MS: i64 = 250;
 /// The time for a cordon to reach the controller with a heartbeat.
 const HEARTBEAT_MS: i64 = 2_000;
@@ -36,6 +36,8 @@ pub(crate) struct Script {
     pub(crate) drained: Option<BrokerId>,
     /// The broker with a throttle of the administrator.
     pub(crate) throttled: BrokerId,
+    /// Every order limits its concurrent moves to this.
+    pub(crate) moves_max: usize,
     pub(crate) faults_end_ms: u64,
 }
 
@@ -129,7 +131,11 @@ impl Driver {
         let task = self.task.take();
         self.balancer =
             task.as_ref().map_or_else(|| cx.rng.below(BALANCERS.into()), |(balancer, _)| *balancer);
-        let executes = if method == Method::POST && path != STOP { "&dryrun=false" } else { "" };
+        let executes = if method == Method::POST && path != STOP {
+            format!("&dryrun=false&max_partition_movements_in_cluster={}", self.script.moves_max)
+        } else {
+            String::new()
+        };
         let target = format!(
             "{}/kafkacruisecontrol/{path}&json=true{executes}",
             url(&format!("balancer-{}", self.balancer))

@@ -4,22 +4,26 @@
 
 mod checker;
 mod driver;
+mod inspector;
+mod limits;
 
 use klamm_balancer::{Balancer, Config, Flaw};
 use klamm_common::types::BrokerId;
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
+use klamm_sim_host::conversation::Conversation;
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Process, Source, Stage, Time, Topic, Workload, host};
 use klamm_wire::messages::Request;
 
 use checker::BalanceChecker;
 use driver::{Driver, Script};
+use inspector::Inspector;
 
 const TOPIC: &str = "orders";
 const BALANCERS: u32 = 2;
 
-const BUGS: [Bug; 7] = [
+const BUGS: [Bug; 9] = [
     Bug::new("wrong-topic-truncated", "the executor deletes the records of a moved topic, not of old plans"),
     Bug::new("racks-ignored", "the planner ignores racks"),
     Bug::new("started-moves-forgotten", "an executor that takes over does not resume the running moves"),
@@ -27,8 +31,10 @@ const BUGS: [Bug; 7] = [
     Bug::new("foreign-throttle-replaced", "the executor replaces and removes a throttle of another client"),
     Bug::new("fencing-ignored", "an executor continues after another one has claimed the plan"),
     Bug::new("cordon-skipped", "a broker is drained without being cordoned"),
+    Bug::new("limits-ignored", "a plan runs with the default limits instead of those of its request"),
+    Bug::new("destinations-ignored", "a plan copies replicas to other brokers than its request allows"),
 ];
-const FLAWS: [Flaw; 7] = [
+const FLAWS: [Flaw; 9] = [
     Flaw::WrongTopicTruncated,
     Flaw::RacksIgnored,
     Flaw::StartedMovesForgotten,
@@ -36,6 +42,8 @@ const FLAWS: [Flaw; 7] = [
     Flaw::ForeignThrottleReplaced,
     Flaw::FencingIgnored,
     Flaw::CordonSkipped,
+    Flaw::LimitsIgnored,
+    Flaw::DestinationsIgnored,
 ];
 
 /// The workload `balancer`.
@@ -73,7 +81,9 @@ impl Workload for Balancing {
         let mut processes = vec![Source::new(TOPIC, records).process(stage)];
         processes.extend((0..BALANCERS).map(|index| balancer(stage, index)));
         let script = draw_script(stage);
-        let checker = BalanceChecker::new(script.drained);
+        let checker = BalanceChecker::new(stage, &script);
+        let partitions = stage.clusters()[0].topics[0].partitions as usize;
+        processes.push(Inspector::new(script.brokers.clone(), partitions).process("inspector", 600));
         processes.push(
             Process::new("driver", move |cx| Driver::new(cx, script.clone())).without_faults().awaited(),
         );
@@ -123,5 +133,12 @@ fn draw_script(stage: &mut Stage) -> Script {
         2 => vec![factor(2)],
         _ => vec![format!("demote_broker?brokerid={other}"), "rebalance?verbose=true".into()],
     };
-    Script { requests, brokers, drained, throttled, faults_end_ms }
+    Script {
+        requests,
+        brokers,
+        drained,
+        throttled,
+        moves_max: *draw.random.pick(&[1, 2, 100]),
+        faults_end_ms,
+    }
 }

@@ -29,10 +29,7 @@ impl Host {
                 self.set_timer(stage, at, timer);
             }
             ProcessFault::Stop => self.deliver(stage, process, Delivery::Drain { down_ms: Some(lasts_ms) }),
-            ProcessFault::Pause => {
-                running.paused_until = Some(until);
-                self.set_timer(stage, until, Timer::Resume(process));
-            }
+            ProcessFault::Pause => self.pause(stage, process, lasts_ms),
             ProcessFault::AimedCrash | ProcessFault::AimedPause => running.aim = Some(injection),
             ProcessFault::ClockJump(by_ms) => slot.clock.jump(by_ms),
             ProcessFault::Calls => slot.calls_fail_until = until,
@@ -57,12 +54,17 @@ impl Host {
         let slot = &mut self.slots[process];
         let is_due =
             |pause: &mut Pause| !stage.is_healed() && pause.from <= stage.now() && (pause.when)(request);
-        let (Some(running), Some(pause)) = (&mut slot.running, slot.process.pause.take_if(is_due)) else {
+        let (Some(_), Some(pause)) = (&slot.running, slot.process.pause.take_if(is_due)) else {
             return;
         };
-        let until = stage.now().after_ms(pause.lasts_ms);
-        running.paused_until = Some(until);
         stage.trace(process, || format!("pauses for {} ms", pause.lasts_ms));
+        self.pause(stage, process, pause.lasts_ms);
+    }
+
+    pub(crate) fn pause(&mut self, stage: &mut Stage, process: usize, lasts_ms: u64) {
+        let Some(running) = &mut self.slots[process].running else { return };
+        let until = stage.now().after_ms(lasts_ms);
+        running.paused_until = Some(until);
         self.set_timer(stage, until, Timer::Resume(process));
     }
 

@@ -9,8 +9,12 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod bystander;
 mod calls;
 mod checker;
+#[doc(hidden)]
+pub mod conversation;
 mod faults;
 mod host;
 mod http;
@@ -20,6 +24,8 @@ mod log;
 mod model;
 mod process;
 mod record;
+#[doc(hidden)]
+pub mod routes;
 mod session;
 mod simulation;
 mod source;

@@ -1,12 +1,14 @@
 //! The steps of a process: the report counts them, and aimed faults are injected between them.
 
 use klamm_client::ClientEffect;
-use klamm_service::{Effect, HttpEffect, Level};
+use klamm_service::{Body, Effect, HttpEffect, Level};
+use klamm_sim::checkers::Check;
 use klamm_sim::workload::{ProcessFault, Stage};
 use klamm_wire::ApiKey;
 
+use crate::bystander::{self, BYSTANDER};
 use crate::process::Call;
-use crate::state::{Crash, Host, Timer};
+use crate::state::{Crash, Host};
 
 /// Requests that only set up a connection or wait for something.
 const ROUTINE: [ApiKey; 6] = [
@@ -30,10 +32,31 @@ fn operation(effect: &Effect<Call>) -> Option<&'static str> {
     }
 }
 
+/// The response to a request whose panic the service has caught. That must not hide the bug from the simulator.
+fn isolated_panic(effect: &Effect<Call>) -> Option<&str> {
+    let Effect::Http(_, HttpEffect::Response(head, Body::Full(body))) = effect else { return None };
+    str::from_utf8(body).ok().filter(|text| head.status == 500 && text.contains("internal error: "))
+}
+
 impl Host {
     /// Counts the steps among the effects of one input, and injects an aimed fault at one of them.
     pub(crate) fn on_steps(&mut self, stage: &mut Stage, process: usize, effects: &[Effect<Call>]) {
         for effect in effects {
+            if let Effect::Kafka(_, ClientEffect::Send(_, request)) = effect
+                && bystander::is_changed_by(stage, &request.body)
+            {
+                let sentence = format!("it sends {} for another team's topic", request.body.api_key().name());
+                stage.violate(BYSTANDER, &self.slots[process].origin, sentence);
+            }
+
+            if let Some(text) = isolated_panic(effect) {
+                stage.fail(
+                    Check::Crash,
+                    format!("process {}", self.slots[process].origin),
+                    format!("panics in a request: {text}"),
+                );
+            }
+
             let step = match effect {
                 Effect::Observe(event) if event.level != Level::Debug => Some(event.name),
                 _ => operation(effect).inspect(|name| stage.count(name, 1)),
@@ -57,9 +80,7 @@ impl Host {
         if aim.fault == ProcessFault::AimedCrash {
             running.crash.get_or_insert(Crash { down_ms: aim.lasts_ms, loses_store: false });
         } else {
-            let until = stage.now().after_ms(aim.lasts_ms);
-            running.paused_until = Some(until);
-            self.set_timer(stage, until, Timer::Resume(process));
+            self.pause(stage, process, aim.lasts_ms);
         }
     }
 }

@@ -26,6 +26,12 @@ waivers! {
     STALE_READ "stale-read"
         "A service can return old state if it marks the response as stale, or if a deposed broker or coordinator has \
         answered it.";
+    LAGGING_READ "lagging-read"
+        "A Connect worker or a REST proxy can respond from an earlier state of an object, until it has caught up.";
+    REPEATED_SNAPSHOT "repeated-snapshot"
+        "Without transactions, a row that is deleted between two attempts of a MySQL snapshot can lack its delete event.";
+    DISTURBED_OBJECT "disturbed-object"
+        "An object's state is unknown after a request for it was abandoned or reached a deposed coordinator, or its proxy has lost it.";
     CACHED_SCHEMA "cached-schema"
         "A registry can return a schema by its id just after another instance has deleted it permanently.";
     LATE_REQUEST "late-request"

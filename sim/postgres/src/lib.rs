@@ -11,6 +11,8 @@ pub mod contract;
 mod log;
 mod pgoutput;
 mod replication;
+#[doc(hidden)]
+pub mod schema;
 mod server;
 mod sql;
 

@@ -110,7 +110,7 @@ impl Log {
 }
 
 impl Change {
-    fn ids(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = i32> {
         self.old.into_iter().chain(self.new.map(|(id, _)| id))
     }
 }

@@ -65,9 +65,7 @@ impl Server {
                 break;
             };
             backend.unsent.extend(has_keepalive.then(|| pgoutput::keepalive(next.commit)));
-            backend
-                .unsent
-                .extend(pgoutput::transaction(next, !std::mem::replace(&mut backend.has_described, true)));
+            backend.unsent.extend(pgoutput::transaction(next, &self.schema, &mut backend.described));
             *position = next.end;
         }
         let batch = Batch(backend.unsent.drain(..count.min(backend.unsent.len())).collect());

@@ -11,6 +11,7 @@ use klamm_connect_cdc::postgres::replication::ReplicationCall;
 use klamm_connect_database::{SqlCall, SqlError};
 
 use crate::log::{Log, Row, Write};
+use crate::schema::{Schema, Table};
 
 /// What a client other than the connector does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,12 +62,14 @@ pub(crate) struct Backend {
     client: Weak<()>,
     /// The rows that its transaction sees.
     pub(crate) snapshot: Option<Vec<Row>>,
-    /// The rest of the result of its query.
+    /// The table of its query, and the rest of the result.
+    pub(crate) table: usize,
     pub(crate) result: VecDeque<Row>,
     /// While it streams: the transactions whose commit begins before this are in `unsent`, or are sent.
     pub(crate) position: Option<Lsn>,
     pub(crate) unsent: VecDeque<Bytes>,
-    pub(crate) has_described: bool,
+    /// The last description that it has sent of each table.
+    pub(crate) described: BTreeMap<usize, Table>,
 }
 
 /// A PostgreSQL server.
@@ -74,6 +77,7 @@ pub(crate) struct Backend {
 pub struct Server {
     host: String,
     pub(crate) log: Log,
+    pub(crate) schema: Schema,
     pub(crate) slot: Option<Slot>,
     pub(crate) has_publication: bool,
     pub(crate) backends: BTreeMap<u64, Backend>,
@@ -96,6 +100,23 @@ impl Server {
     /// The table and its history.
     pub fn log(&self) -> &Log {
         &self.log
+    }
+
+    #[doc(hidden)]
+    pub fn schema(&self) -> &Schema {
+        &self.schema
+    }
+
+    /// Replaces the definitions of the tables. No transaction may be open.
+    #[doc(hidden)]
+    pub fn define(&mut self, tables: Vec<Table>) {
+        self.schema.0.push((self.log.append(), tables));
+    }
+
+    /// Whether a change of a table's definition would wait for a snapshot.
+    #[doc(hidden)]
+    pub fn is_in_snapshot(&self) -> bool {
+        self.backends.values().any(|backend| backend.snapshot.is_some() && backend.position.is_none())
     }
 
     /// The slot's confirmed position, if it exists.

@@ -1,11 +1,14 @@
 //! SQL sessions, which know exactly the statements of the connector.
 
+use std::collections::BTreeSet;
+
 use klamm_connect_api::Reply;
 use klamm_connect_cdc::postgres::catalog;
 use klamm_connect_database::{Rows, Session, SqlCall, SqlError, Statement};
 
-use crate::pgoutput::{INT4_OID, TABLE_OID};
-use crate::server::{Server, id_of};
+use crate::pgoutput::{INT4_OID, attributes, table_oid};
+use crate::schema::{Table, Type};
+use crate::server::{Backend, Server, id_of};
 
 pub(crate) const SELECT: &str = r#"SELECT "id", "value" FROM ONLY "public"."items""#;
 
@@ -58,6 +61,7 @@ impl Server {
 
     fn catalog(&self, sql: &str) -> Option<Rows> {
         let published = if self.has_publication { "t" } else { "f" };
+        let tables = self.schema.current().iter().enumerate().map(|(index, table)| (table_oid(index), table));
         let lines = match sql {
             catalog::SERVER => vec![format!("logical 150000 {} 1 2 9", self.log.end)],
             catalog::SLOT => {
@@ -65,14 +69,16 @@ impl Server {
                 self.slot.iter().map(|slot| format!("t {process} {} f", slot.confirmed)).collect()
             }
             catalog::PUBLICATION => self.has_publication.then(|| "t".to_owned()).into_iter().collect(),
-            catalog::TABLES => vec![format!("{TABLE_OID} public items f t t t f {published}")],
-            catalog::COLUMNS => {
-                vec![
-                    format!("{TABLE_OID} id {INT4_OID} -1 t NULL 1"),
-                    format!("{TABLE_OID} value {INT4_OID} -1 f NULL NULL"),
-                ]
+            catalog::TABLES => tables
+                .map(|(oid, table)| format!("{oid} public {} f t t t f {published}", table.name))
+                .collect(),
+            catalog::COLUMNS => tables.flat_map(|(oid, table)| columns(oid, table)).collect(),
+            catalog::TYPES => {
+                let ever =
+                    self.schema.0.iter().flat_map(|(_, tables)| tables).flat_map(|table| &table.columns);
+                let lines: BTreeSet<String> = ever.map(|column| type_line(column.kind)).collect();
+                lines.into_iter().chain([format!("{INT4_OID} int4 b 0 -1 NULL")]).collect()
             }
-            catalog::TYPES => vec![format!("{INT4_OID} int4 b 0 -1 NULL")],
             _ => return None,
         };
         let rows: Vec<Vec<Option<&str>>> = lines
@@ -83,22 +89,43 @@ impl Server {
     }
 
     fn query(&mut self, id: u64, statement: &Statement) -> Result<Rows, SqlError> {
-        assert_eq!(&*statement.sql, SELECT);
+        let select = |table: &Table| {
+            format!(
+                r#"SELECT "{}" FROM ONLY "public"."{}""#,
+                table.column_names().join(r#"", ""#),
+                table.name
+            )
+        };
+        let table = self.schema.current().iter().position(|table| *statement.sql == select(table));
+
+        let rows = self.backend(id)?.snapshot.clone().expect("a snapshot runs in a transaction");
+        let table = table.unwrap_or_else(|| panic!("the model does not know the query {}", statement.sql));
+        let result = rows.into_iter().filter(|(id, _)| self.schema.index(*id) == table).collect();
         let backend = self.backend(id)?;
-        backend.result = backend.snapshot.clone().expect("a snapshot runs in a transaction").into();
+        (backend.table, backend.result) = (table, result);
         self.fetch(id)
     }
 
     fn fetch(&mut self, id: u64) -> Result<Rows, SqlError> {
         let count = self.some(3);
-        let result = &mut self.backend(id)?.result;
-        let has_more = result.len() >= count;
-        let chunk = result.drain(..count.min(result.len()));
-        let mut rows = Rows::of(
-            &["id", "value"],
-            chunk.map(|(id, value)| vec![Some(id.to_string()), Some(value.to_string())]),
-        );
+        let Backend { table, result, .. } = self.backend(id)?;
+        let (table, has_more) = (*table, result.len() >= count);
+        let chunk: Vec<_> = result.drain(..count.min(result.len())).collect();
+
+        let table = &self.schema.current()[table];
+        let mut rows = Rows::of(&table.column_names(), chunk.into_iter().map(|row| table.texts(row)));
         rows.has_more = has_more;
         Ok(rows)
     }
+}
+
+fn columns(oid: u32, table: &Table) -> impl Iterator<Item = String> {
+    attributes(table).map(move |(name, kind, modifier)| {
+        format!("{oid} {name} {kind} {modifier} {}", if name == "id" { "t NULL 1" } else { "f NULL NULL" })
+    })
+}
+
+fn type_line(kind: &Type) -> String {
+    let (_modifier, rest) = kind.details.split_once(' ').expect("a type of PostgreSQL");
+    format!("{} {} {rest}", kind.code, kind.name)
 }

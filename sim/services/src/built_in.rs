@@ -5,14 +5,16 @@ use std::sync::Arc;
 use klamm_core::config::Config;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
+use klamm_sim_host::bystander::{BYSTANDER, with_bystander};
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Workload};
 
-/// A workload whose clusters sometimes require SASL, and whose runs fail if they have compared nothing.
+/// A workload whose clusters have another team's topic and sometimes require SASL, and whose runs fail if they have compared nothing.
 pub(crate) fn built_in(workload: impl Workload + 'static) -> Arc<dyn Workload> {
-    Arc::new(BuiltIn(Box::new(workload)))
+    let checks = [workload.checks(), &[BYSTANDER]].concat();
+    Arc::new(BuiltIn(Box::new(workload), checks))
 }
 
-struct BuiltIn(Box<dyn Workload>);
+struct BuiltIn(Box<dyn Workload>, Vec<CheckCode>);
 
 impl Workload for BuiltIn {
     fn name(&self) -> &str {
@@ -24,7 +26,7 @@ impl Workload for BuiltIn {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        self.0.checks()
+        &self.1
     }
 
     fn bugs(&self) -> &[Bug] {
@@ -32,7 +34,7 @@ impl Workload for BuiltIn {
     }
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
-        self.0.clusters(draw).into_iter().map(Cluster::sometimes_with_sasl).collect()
+        self.0.clusters(draw).into_iter().map(with_bystander).map(Cluster::sometimes_with_sasl).collect()
     }
 
     fn configure(&self, random: &mut Stream, config: &mut Config) {

@@ -10,10 +10,12 @@ mod built_in;
 mod cdc;
 #[cfg(feature = "connect")]
 mod connect;
-#[cfg(feature = "registry")]
-mod conversation;
+#[cfg(feature = "connect")]
+mod connectors;
 mod copier;
 mod groups;
+#[cfg(any(feature = "connect", feature = "rest"))]
+mod lifecycle;
 mod members;
 #[cfg(feature = "connect")]
 mod mirror;
@@ -34,15 +36,17 @@ mod reader;
 #[cfg(feature = "registry")]
 mod registry;
 #[cfg(feature = "rest")]
+mod resources;
+#[cfg(feature = "rest")]
 mod rest;
-#[cfg(any(feature = "registry", feature = "rest"))]
-mod routes;
 mod shares;
 #[cfg(feature = "connect")]
 mod sinks;
 #[cfg(feature = "registry")]
 mod subjects;
 mod support;
+#[cfg(feature = "connect")]
+mod tables;
 
 use std::sync::Arc;
 
@@ -95,5 +99,11 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
             feature = "balancer"
         ))]
         built_in(platform::Platform),
+        #[cfg(feature = "connect")]
+        built_in(connectors::Connectors),
+        #[cfg(feature = "rest")]
+        built_in(resources::Resources),
+        #[cfg(feature = "connect")]
+        built_in(tables::Tables),
     ]
 }

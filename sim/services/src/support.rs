@@ -1,7 +1,8 @@
 //! What several workloads need.
 
 use klamm_client::flaw::ClientFlaw;
-use klamm_service::{Bytes, Cx, Event, Level, Timestamp};
+use klamm_service::{Bytes, Cx, Event, Level};
+pub(crate) use klamm_sim_host::conversation::within;
 use klamm_sim_host::{CheckCode, Observation, Origin, Stage, Time};
 
 pub(crate) const ERROR: CheckCode =
@@ -33,11 +34,6 @@ pub(crate) fn field(event: &Event, key: &str) -> i64 {
 /// The client's bug that the run injects. Workloads list them under the client's own names.
 pub(crate) fn client_flaw(stage: &Stage) -> Option<ClientFlaw> {
     ClientFlaw::ALL.iter().copied().find(|flaw| stage.has_bug(flaw.slug()))
-}
-
-/// A time up to `most_ms` from now.
-pub(crate) fn within(cx: &mut Cx<'_, ()>, most_ms: u32) -> Timestamp {
-    cx.now.monotonic.after_ms(cx.rng.below(u64::from(most_ms) + 1).cast_signed())
 }
 
 /// The first process starts at once, and the others while it works.

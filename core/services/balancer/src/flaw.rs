@@ -18,6 +18,12 @@ pub enum Flaw {
     CordonSkipped,
     /// The executor truncates the moved topic, and not the topic of the plans.
     WrongTopicTruncated,
+    /// A plan runs with the default limits instead of those of its request.
+    #[doc(hidden)]
+    LimitsIgnored,
+    /// A plan copies replicas to other brokers than its request allows.
+    #[doc(hidden)]
+    DestinationsIgnored,
 }
 
 impl Flaw {

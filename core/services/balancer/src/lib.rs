@@ -28,6 +28,8 @@ mod order;
 mod planner;
 mod service;
 
+#[doc(hidden)]
+pub use api::endpoints;
 pub use config::{Authorization, Config, ConfigError, SelfHealing};
 pub use engine::{Engine, JobId};
 pub use flaw::Flaw;

@@ -16,6 +16,9 @@ pub enum WorkerFlaw {
     StartsForgotten,
     /// The connectors that ran when a worker ended start together again.
     SuspectsStartTogether,
+    /// A PATCH does not remove the keys that it sets to null.
+    #[doc(hidden)]
+    PatchKeepsKeys,
 }
 
 impl WorkerFlaw {
@@ -27,6 +30,7 @@ impl WorkerFlaw {
             Self::HungConnectorBlocksWorker => "hung-connector-blocks-worker",
             Self::StartsForgotten => "starts-forgotten",
             Self::SuspectsStartTogether => "suspects-start-together",
+            Self::PatchKeepsKeys => "patch-keeps-keys",
         }
     }
 

@@ -28,4 +28,6 @@ mod worker;
 pub use calls::{Resolve, Resolved, SetLogLevel};
 pub use config::{DeclaredConnector, TargetState, WorkerConfig};
 pub use flaw::WorkerFlaw;
+#[doc(hidden)]
+pub use rest::routes;
 pub use worker::Worker;

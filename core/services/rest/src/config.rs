@@ -127,4 +127,10 @@ pub enum Flaw {
     /// The records that do not fit into the response of a poll are dropped.
     #[doc(hidden)]
     RestOfPageDropped,
+    /// A change of settings with `validate_only` is applied.
+    #[doc(hidden)]
+    ValidationApplied,
+    /// A topic's setting is reset for every topic.
+    #[doc(hidden)]
+    SettingForAllTopics,
 }

@@ -14,15 +14,16 @@ use super::clients::Databases;
 use super::offsets::Offsets;
 use super::topic::{self, Delivered, Version};
 use super::{TARGET_TABLE, TOPIC};
+use crate::connect::commits::Commits;
 use crate::connect::failures::{Failures, HAS_FAILED};
 use crate::connect::operator::{COMPARED, FOUND_FAILED};
 
 pub(super) const TABLE: CheckCode = CheckCode::new("TABLE", "the target table differs from the source table");
-pub(super) const CHANGE: CheckCode = CheckCode::new(
+pub(crate) const CHANGE: CheckCode = CheckCode::new(
     "CHANGE",
     "a row or a change of the source is missing in the topic, out of order, or invented",
 );
-pub(super) const TWICE: CheckCode = CheckCode::new("REPEAT", "a change was written twice under exactly-once");
+pub(crate) const TWICE: CheckCode = CheckCode::new("REPEAT", "a change was written twice under exactly-once");
 pub(super) const SLOT: CheckCode =
     CheckCode::new("SLOT", "the slot has advanced beyond the offset that Kafka has committed");
 pub(super) const GAP: CheckCode = CheckCode::new("GAP", "a task has continued after its slot was lost");
@@ -39,8 +40,7 @@ pub(super) struct CdcChecker {
     /// What the operator still waits for.
     difference: Option<String>,
     has_reported_loss: bool,
-    /// The highest offset of each partition that the sink has tried to commit.
-    commits: BTreeMap<i32, i64>,
+    commits: Commits,
 }
 
 impl CdcChecker {
@@ -90,22 +90,8 @@ impl CdcChecker {
         events: &[Delivered],
         since: Lsn,
     ) -> Result<(), (CheckCode, String)> {
-        let mut next = versions.partition_point(|version| version.commit < since);
-        for event in events {
-            match event.version {
-                None => return Err((CHANGE, "an event shows a state that the row never had".into())),
-                Some(_) if event.is_snapshot => {}
-                Some(at) if at > next => {
-                    return Err((CHANGE, format!("{} is missing before {}", versions[next], versions[at])));
-                }
-                Some(at) if at < next && self.is_exactly_once => {
-                    return Err((TWICE, format!("{} is repeated", versions[at])));
-                }
-                Some(at) => next = next.max(at + 1),
-            }
-        }
         let is_present = versions.last().is_some_and(|last| last.value.is_some());
-        match versions.get(next) {
+        match follow_changes(versions, events, since, self.is_exactly_once)? {
             Some(version) if stage.waives(&LOST_SLOT, self.is_lost_with_slot(version)) => Ok(()),
             Some(version) => Err((CHANGE, format!("{version} is missing"))),
             None if events.is_empty() && is_present => Err((CHANGE, "the snapshot lacks the row".into())),
@@ -133,6 +119,30 @@ impl CdcChecker {
     }
 }
 
+/// Checks that the first copies of a row's changes from `since` on are in order, and returns the first one that is missing.
+pub(crate) fn follow_changes<'a>(
+    versions: &'a [Version],
+    events: &[Delivered],
+    since: Lsn,
+    is_exactly_once: bool,
+) -> Result<Option<&'a Version>, (CheckCode, String)> {
+    let (mut next, mut last) = (versions.partition_point(|version| version.commit < since), None);
+    for event in events {
+        match event.version {
+            None => return Err((CHANGE, "an event shows a state that the row never had".into())),
+            Some(_) if event.is_snapshot => {}
+            Some(at) if at > next => {
+                return Err((CHANGE, format!("{} is missing before {}", versions[next], versions[at])));
+            }
+            Some(at) if Some(at) <= last && is_exactly_once => {
+                return Err((TWICE, format!("{} is repeated", versions[at])));
+            }
+            Some(at) => (next, last) = (next.max(at + 1), Some(at)),
+        }
+    }
+    Ok(versions.get(next))
+}
+
 impl Checker for CdcChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.check_slot(stage);
@@ -151,10 +161,7 @@ impl Checker for CdcChecker {
             }
             Observation::Response { request, response, .. } => self.offsets.on_response(request, response),
             Observation::Request(Request::OffsetCommit(request)) => {
-                for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
-                    let highest = self.commits.entry(partition.partition_index).or_default();
-                    *highest = partition.committed_offset.max(*highest);
-                }
+                self.commits.on_request(request);
             }
             _ => {}
         }
@@ -182,9 +189,7 @@ impl Checker for CdcChecker {
         let Some(records) = records else {
             return Some("the topic has an open transaction, or no complete replica".into());
         };
-        let behind =
-            records.iter().find(|record| self.commits.get(&record.partition) <= Some(&record.offset))?;
-        Some(format!("the sink has not committed offset {} of partition {}", behind.offset, behind.partition))
+        self.commits.missing(&records)
     }
 
     fn check(&mut self, stage: &mut Stage) {

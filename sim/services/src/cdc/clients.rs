@@ -1,6 +1,7 @@
 //! The two databases, and the clients that change the source.
 
 use std::collections::VecDeque;
+use std::fmt::Debug;
 
 use klamm_connect_api::{Call, Cx, Input, Reply};
 use klamm_connect_cdc::postgres::Lsn;
@@ -10,9 +11,9 @@ use klamm_sim_host::{Draw, External, Model, Origin, Process};
 use klamm_sim_postgres::{Action, Server, Write};
 use klamm_sim_tables::Database;
 
-pub(super) const SOURCE_HOST: &str = "source";
+pub(crate) const SOURCE_HOST: &str = "source";
 pub(super) const TARGET_HOST: &str = "target";
-const CLIENTS: u8 = 3;
+pub(crate) const CLIENTS: u8 = 3;
 
 /// What happens to the databases, apart from the connectors.
 #[derive(Clone, Debug)]
@@ -83,7 +84,10 @@ pub(crate) fn plan(draw: &mut Draw, duration_ms: u32, loses_slot: bool) -> (Data
     source.act(&Action::Commit(0));
     let mut steps: Vec<(u32, Step)> = Vec::new();
     for number in 1..=draw.records(60, 200) as i32 {
-        steps.push((draw.between(0, duration_ms), random_step(draw, ids, number)));
+        steps.push((
+            draw.between(0, duration_ms),
+            random_action(draw, 0, ids, 10 * number).map_or(Step::RestartTarget, Step::Source),
+        ));
     }
     if loses_slot {
         steps.push((draw.between(0, duration_ms), Step::LoseSlot { recreates: draw.random.chance(400_000) }));
@@ -103,12 +107,13 @@ pub(crate) fn plan(draw: &mut Draw, duration_ms: u32, loses_slot: bool) -> (Data
     )
 }
 
-fn random_step(draw: &mut Draw, ids: u32, number: i32) -> Step {
+/// An action on about `ids` rows from `first`, with up to five values from `value`. Now and then it leaves the choice to its caller.
+pub(crate) fn random_action(draw: &mut Draw, first: i32, ids: u32, value: i32) -> Option<Action> {
     // Half of the steps choose among a few rows, so that changes of one key follow each other closely.
     let most = if draw.random.chance(500_000) { ids.min(4) } else { ids };
-    let [id, other] = [(); 2].map(|()| draw.between(0, most) as i32);
-    let (client, value) = (draw.random.below(CLIENTS.into()) as u8, 10 * number);
-    Step::Source(match draw.random.weighted(&[40, 60, 10, 30, 40, 4, 10, 4, 1, 4, 1]) {
+    let [id, other] = [(); 2].map(|()| first + draw.between(0, most) as i32);
+    let client = draw.random.below(CLIENTS.into()) as u8;
+    Some(match draw.random.weighted(&[40, 60, 10, 30, 40, 4, 10, 4, 1, 4, 1]) {
         0 => Action::Write(
             client,
             Write::Insert((0..draw.between(1, 5) as i32).map(|at| (id + at, value + at)).collect()),
@@ -122,25 +127,28 @@ fn random_step(draw: &mut Draw, ids: u32, number: i32) -> Step {
         7 => Action::Checkpoint,
         8 => Action::Crash,
         9 => Action::Interrupt,
-        _ => return Step::RestartTarget,
+        _ => return None,
     })
 }
 
 /// The process `clients`, which performs the steps one after the other.
-pub(crate) fn process(steps: Vec<(u32, Step)>, databases: &External<Databases>) -> Process {
+pub(crate) fn process<S: Clone + Debug + Send + Sync + 'static>(
+    steps: Vec<(u32, S)>,
+    databases: &External<impl Model<Call = Call, Reply = Reply>>,
+) -> Process {
     let create =
         move |cx: &mut Cx<'_>| Clients { start: cx.now.monotonic, steps: steps.clone().into(), call: None };
     Process::with_model("clients", databases, create).without_faults().awaited()
 }
 
 #[derive(Clone, Debug)]
-struct Clients {
+struct Clients<S> {
     start: Timestamp,
-    steps: VecDeque<(u32, Step)>,
+    steps: VecDeque<(u32, S)>,
     call: Option<CallId>,
 }
 
-impl Service for Clients {
+impl<S: Clone + Debug + Send + Sync + 'static> Service for Clients<S> {
     type Call = Call;
     type Reply = Reply;
 

@@ -1,6 +1,6 @@
 //! Change data capture: the PostgreSQL connector copies a changing table to a topic, and the JDBC sink copies the topic to a table.
 
-mod checker;
+pub(crate) mod checker;
 pub(crate) mod clients;
 pub(crate) mod offsets;
 pub(crate) mod topic;
@@ -25,7 +25,7 @@ use clients::{SOURCE_HOST, TARGET_HOST};
 
 pub(crate) const TOPIC: &str = "db.public.items";
 pub(crate) const TARGET_TABLE: &str = "items";
-const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
+pub(crate) const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 
 /// The first ones are those of [`SOURCE_FLAWS`], and the others those of [`SINK_FLAWS`].
 const BUGS: [Bug; 7] = [
@@ -123,7 +123,7 @@ pub(crate) fn source_config(is_exactly_once: bool) -> Config {
     ])
 }
 
-fn vary_source(draw: &mut Draw, source: &mut Config) {
+pub(crate) fn vary_source(draw: &mut Draw, source: &mut Config) {
     source.extend(config([("transaction.boundary", draw.random.pick(&["poll", "interval"]))]));
     source.extend(config([("producer.override.linger.ms", draw.random.pick(&[0, 5, 100]))]));
     source.extend(config([("status.update.interval.ms", draw.random.pick(&[50, 300, 1_000]))]));

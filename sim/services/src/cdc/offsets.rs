@@ -50,7 +50,7 @@ impl Offsets {
     }
 
     /// Adds the offsets whose response never arrived, for example at a worker that was killed. Returns whether the log is readable.
-    pub(super) fn read_log(&mut self, stage: &Stage) -> bool {
+    pub(crate) fn read_log(&mut self, stage: &Stage) -> bool {
         let Some(records) = committed_records(stage, DEFAULT_CLUSTER, "connect-offsets") else {
             return false;
         };

@@ -15,7 +15,7 @@ pub(crate) struct Version {
     /// `None` after a delete.
     pub(crate) value: Option<i32>,
     /// The position of the change.
-    pub(super) lsn: Lsn,
+    pub(crate) lsn: Lsn,
     /// Where the commit record of its transaction begins.
     pub(crate) commit: Lsn,
 }
@@ -47,16 +47,16 @@ pub(crate) fn versions(log: &Log) -> BTreeMap<i32, Vec<Version>> {
 
 /// A change event.
 #[derive(Clone, Debug)]
-pub(super) struct Delivered {
+pub(crate) struct Delivered {
     /// The position of its version among those of its id. `None` if the row never had it.
-    pub(super) version: Option<usize>,
-    pub(super) is_snapshot: bool,
+    pub(crate) version: Option<usize>,
+    pub(crate) is_snapshot: bool,
     /// Identifies the instance of the task that has written it.
-    pub(super) run: Option<Bytes>,
+    pub(crate) run: Option<Bytes>,
 }
 
 /// The events of each id, in order, without tombstones.
-pub(super) fn events(
+pub(crate) fn events(
     records: &[LoggedRecord],
     versions: &BTreeMap<i32, Vec<Version>>,
 ) -> BTreeMap<i32, Vec<Delivered>> {

@@ -11,8 +11,10 @@ use klamm_wire::messages::Request;
 use super::classes::{ALIVE, PULSE_MS, STARTED};
 use super::failures::Failures;
 use super::operator::COMPARED;
+use super::pauses::Pauses;
 use super::sink::{Place, Table, is_refused};
 use super::source::{self, FINISHED, TOPIC, is_malformed};
+use crate::connect::commits::Commits;
 use crate::support::field;
 
 pub(super) const DEAD_LETTERS: &str = "dead-letters";
@@ -52,13 +54,13 @@ pub(super) struct ConnectChecker {
     expected: Expected,
     table: External<Table>,
     failures: Failures,
+    pauses: Pauses,
     instances: BTreeMap<i64, Instance>,
     /// What the operator still waits for.
     difference: Option<String>,
     /// When each stream was first reported as committed.
     finished: BTreeMap<i64, Time>,
-    /// The highest offset of each partition that the sink has tried to commit.
-    commits: BTreeMap<i32, i64>,
+    commits: Commits,
 }
 
 impl ConnectChecker {
@@ -68,6 +70,7 @@ impl ConnectChecker {
             expected,
             table,
             failures: Failures::default(),
+            pauses: Pauses::default(),
             instances,
             difference: Some("no worker has responded".into()),
             finished,
@@ -129,7 +132,7 @@ impl ConnectChecker {
         let (table, place) = (self.table.state(), |record: &LoggedRecord| (record.partition, record.offset));
         let letters: BTreeMap<Place, _> =
             letters.iter().map(|letter| (origin_of(letter), &letter.value)).collect();
-        let consumed = log.iter().filter(|record| self.commits.get(&record.partition) > Some(&record.offset));
+        let consumed = log.iter().filter(|record| self.commits.covers(record.partition, record.offset));
         for record in consumed {
             let (is_bad, letter) =
                 (is_malformed(content(record)[1]) || is_refused(place(record)), letters.get(&place(record)));
@@ -177,12 +180,12 @@ impl Checker for ConnectChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.failures.observe(stage, origin, observation);
         match observation {
-            Observation::Event(event) => self.on_event(stage, event),
+            Observation::Event(event) => {
+                self.pauses.on_event(stage, origin, event);
+                self.on_event(stage, event);
+            }
             Observation::Request(Request::OffsetCommit(request)) => {
-                for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
-                    let highest = self.commits.entry(partition.partition_index).or_default();
-                    *highest = partition.committed_offset.max(*highest);
-                }
+                self.commits.on_request(request);
             }
             _ => {}
         }
@@ -208,8 +211,7 @@ impl Checker for ConnectChecker {
         {
             return Some(format!("the end of stream {stream} is not visible"));
         }
-        let behind = log.iter().find(|record| self.commits.get(&record.partition) <= Some(&record.offset))?;
-        Some(format!("the sink has not committed offset {} of partition {}", behind.offset, behind.partition))
+        self.commits.missing(&log)
     }
 
     fn check(&mut self, stage: &mut Stage) {

@@ -13,6 +13,7 @@ use super::source::NumberSource;
 
 pub(super) const STARTED: &str = "a task has started";
 pub(super) const ALIVE: &str = "a task is alive";
+pub(super) const WORKS: &str = "a task handles records";
 pub(super) const PULSE_MS: i64 = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +24,7 @@ pub(super) enum Class {
     Hung,
 }
 
-pub(super) fn catalog() -> Catalog {
+pub(crate) fn catalog() -> Catalog {
     let mut catalog = Catalog::default();
     [Class::Source, Class::Sink, Class::Hung].into_iter().for_each(|class| catalog.add(Arc::new(class)));
     catalog
@@ -120,6 +121,10 @@ impl Pulse {
             self.next = cx.now.monotonic.after_ms(PULSE_MS);
             cx.observe(self.describe(Event::debug(ALIVE)));
         }
+    }
+
+    pub(super) fn on_records(&self, cx: &mut Cx<'_>) {
+        cx.observe(self.describe(Event::debug(WORKS)));
     }
 
     fn describe(&self, event: Event) -> Event {

@@ -2,11 +2,13 @@
 //! both through the REST API.
 
 mod checker;
-mod classes;
+pub(crate) mod classes;
+pub(crate) mod commits;
 pub(crate) mod failures;
 pub(crate) mod operator;
+mod pauses;
 mod sink;
-mod source;
+pub(crate) mod source;
 pub(crate) mod workers;
 
 use klamm_connect::{WorkerConfig, WorkerFlaw};
@@ -27,7 +29,7 @@ use source::TOPIC;
 use workers::config;
 
 /// The first ones are those of [`RUNNER_FLAWS`], and the others those of [`WORKER_FLAWS`].
-const BUGS: [Bug; 8] = [
+const BUGS: [Bug; 9] = [
     Bug::new(
         "commits-unacknowledged",
         "a source commits the offset of a record that Kafka has not acknowledged",
@@ -45,16 +47,18 @@ const BUGS: [Bug; 8] = [
         "dead-letter-not-awaited",
         "a sink commits the offset of a dead letter that is not acknowledged",
     ),
+    Bug::new("pause-only-reported", "a task reports that it is paused, and continues"),
     Bug::new(WORKER_FLAWS[0].slug(), "exactly-once tasks start before the previous generation is fenced"),
     Bug::new(WORKER_FLAWS[1].slug(), "a worker that has lost its membership keeps running its tasks"),
     Bug::new(WORKER_FLAWS[2].slug(), "a connector that hangs while it starts blocks its worker (KAFKA-9374)"),
 ];
-const RUNNER_FLAWS: [Flaw; 5] = [
+const RUNNER_FLAWS: [Flaw; 6] = [
     Flaw::CommitsUnacknowledged,
     Flaw::ReadsAbortedOffsets,
     Flaw::OffsetsInNextTransaction,
     Flaw::CommitsConsumed,
     Flaw::DeadLetterNotAwaited,
+    Flaw::PauseOnlyReported,
 ];
 const WORKER_FLAWS: [WorkerFlaw; 3] =
     [WorkerFlaw::TasksStartUnfenced, WorkerFlaw::LostWorkerKeepsTasks, WorkerFlaw::HungConnectorBlocksWorker];
@@ -71,7 +75,7 @@ impl Workload for Connect {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[LOST, TWICE, ZOMBIE, SINK, DEAD, ERROR]
+        &[LOST, TWICE, ZOMBIE, SINK, DEAD, pauses::PAUSE, ERROR]
     }
 
     fn bugs(&self) -> &[Bug] {

@@ -114,6 +114,7 @@ impl SinkTask for TableSink {
 
     fn put(&mut self, cx: &mut Cx<'_>, records: Vec<SinkRecord>) -> Result<(), Error> {
         assert!(self.is_ready(), "a task gets records only when it is ready");
+        self.pulse.on_records(cx);
         for SinkRecord { partition, offset, .. } in records {
             let last = self.last.insert(partition, offset);
             assert!(last < Some(offset), "offset {offset} of partition {partition} follows {last:?}");

@@ -9,7 +9,7 @@ use klamm_service::{Event, Timestamp, earliest};
 
 use super::classes::{Pulse, setting};
 
-pub(super) const TOPIC: &str = "numbers";
+pub(crate) const TOPIC: &str = "numbers";
 /// The event of a task that knows that a whole stream is committed.
 pub(super) const FINISHED: &str = "a stream is committed";
 
@@ -90,6 +90,7 @@ impl SourceTask for NumberSource {
         if self.ready_at.is_some() || self.is_exhausted() {
             return Ok(());
         }
+        self.pulse.on_records(cx);
         for Stream { index, partition, next, .. } in &mut self.streams {
             for _ in 0..cx.rng.below(3).cast_signed().min(self.records - *next) {
                 let mark = if is_malformed(*next) { "!" } else { "" };

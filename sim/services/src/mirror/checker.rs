@@ -9,6 +9,7 @@ use klamm_sim_host::waivers::MIRRORED_DUPLICATES;
 use klamm_sim_host::{CheckCode, Checker, LoggedRecord, Observation, Origin, Stage, committed_records};
 use klamm_wire::messages::Request;
 
+use super::failover::CONSUMED;
 use super::groups::{COMMITS, FOUND, GROUPS};
 use super::{A, B, EVENTS, ORDERS, REPLIES};
 use crate::connect::failures::Failures;
@@ -102,6 +103,8 @@ pub(super) struct MirrorChecker {
     failures: Failures,
     /// As they were last read.
     checkpoints: Vec<Checkpoint>,
+    /// The numbers that the consumer has read in either cluster, by the name of their mirror.
+    consumed: BTreeSet<(TopicPartition, u64)>,
 }
 
 impl MirrorChecker {
@@ -116,6 +119,7 @@ impl MirrorChecker {
             highest,
             failures,
             checkpoints,
+            consumed: BTreeSet::new(),
         }
     }
 
@@ -159,6 +163,24 @@ impl MirrorChecker {
                 return stage.violate(OFFSET, partition, sentence);
             }
         }
+    }
+
+    /// The first record that the consumer has not read. It must not have read a later one.
+    fn unconsumed(&self, stage: &mut Stage, partition: &TopicPartition, pair: &Pair) -> Option<String> {
+        let is_consumed = |record: &LoggedRecord| {
+            record.number().is_some_and(|number| self.consumed.contains(&(partition.clone(), number)))
+        };
+        let first = pair.source.iter().position(|record| !is_consumed(record))?;
+
+        let offset = pair.source[first].offset;
+        if pair.source[first..].iter().any(is_consumed) {
+            stage.violate(
+                OFFSET,
+                partition,
+                format!("the consumer has skipped the source's offset {offset} in its failover"),
+            );
+        }
+        Some(format!("the consumer has not read the source's offset {offset} of {partition}"))
     }
 
     /// What a group still lacks for an exact failover in a partition.
@@ -225,6 +247,15 @@ impl Checker for MirrorChecker {
                     self.highest.entry(key.clone()).and_modify(|it| *it = offset.max(*it)).or_insert(offset);
                     self.committed.insert(key, offset);
                 }
+                Some(event) if event.name == CONSUMED => {
+                    stage.count(
+                        "record consumed after a failover",
+                        usize::from(event.text("cluster") == Some(B)),
+                    );
+                    let topic = event.text("topic").unwrap_or_default().into();
+                    let partition = TopicPartition { topic, partition: field(event, "partition") as i32 };
+                    self.consumed.insert((partition, field(event, "number").cast_unsigned()));
+                }
                 Some(event) if event.name == FOUND => {
                     let (key, offset) = (key(event, ""), field(event, "offset"));
                     self.history.insert((key.clone(), offset, self.highest[&key]));
@@ -252,6 +283,11 @@ impl Checker for MirrorChecker {
         self.check_safety(stage, &pairs, &checkpoints);
         self.checkpoints.clone_from(&checkpoints);
         let mirrored = pairs.iter().filter(|(partition, _)| partition.topic.starts_with(A));
+        if let Some(missing) =
+            mirrored.clone().find_map(|(partition, pair)| self.unconsumed(stage, partition, pair))
+        {
+            return Some(missing);
+        }
         mirrored.flat_map(|mirrored| GROUPS.map(|group| (group, mirrored))).find_map(
             |(group, (partition, pair))| {
                 let last = checkpoints.iter().rfind(|it| *it.group == *group && it.partition == *partition);
@@ -265,11 +301,11 @@ impl Checker for MirrorChecker {
     fn check(&mut self, stage: &mut Stage) {
         let pairs = self.pairs(stage).expect("the run has waited for them");
         stage.compared(COPY, pairs.values().map(|pair| pair.target.len()).sum());
-        stage.compared(OFFSET, self.checkpoints.len() + self.history.len());
+        stage.compared(OFFSET, self.checkpoints.len() + self.history.len() + self.consumed.len());
 
         let last: BTreeMap<_, _> =
             self.checkpoints.iter().map(|last| ((&last.group, &last.partition), last)).collect();
-        for checkpoint in last.values() {
+        for checkpoint in last.values().filter(|checkpoint| GROUPS.contains(&&*checkpoint.group)) {
             let (again, duplicates) =
                 pairs[&checkpoint.partition].rereads(checkpoint.upstream, checkpoint.downstream);
             assert!(again == 0 || stage.waives(&MIRRORED_DUPLICATES, again <= 2 * duplicates));

@@ -1,8 +1,9 @@
 //! MirrorMaker in dedicated mode: three workers mirror the cluster `A` to `B`, and one mirrors `B` to `A`. In `A`, an application
-//! writes transactions, and groups commit offsets.
+//! writes transactions, groups commit offsets, and a consumer fails over to `B`.
 
 mod application;
 mod checker;
+mod failover;
 mod groups;
 
 use klamm_connect::{DeclaredConnector, WorkerConfig};
@@ -80,6 +81,11 @@ impl Workload for Mirror {
         processes.push(Source::new(EVENTS, records).cluster(A).keys(3).process(stage));
         processes.push(Source::new(REPLIES, records / 2 + 1).cluster(B).process(stage));
         processes.push(groups::process(stage.faults_end().as_ms() as u32, partitions));
+        let duration_ms = stage.faults_end().as_ms() as u32;
+        processes.push(failover::process(
+            stage.draw().between(duration_ms / 3, duration_ms),
+            stage.draw().between(1, 4_000),
+        ));
         host(stage, processes, MirrorChecker::new(is_exactly_once, partitions))
     }
 }

@@ -6,11 +6,11 @@ use klamm_common::types::BrokerId;
 use klamm_service::http::header::{ACCEPT, CONTENT_TYPE};
 use klamm_service::http::{HeaderName, HeaderValue, Method, StatusCode};
 use klamm_service::{Cx, Event, RequestHead, ResponseHead};
+use klamm_sim_host::conversation::{Conversation, head};
 use klamm_sql_sim::servers;
 use serde_json::{Value, json};
 
 use super::{CAPTURED, DOUBLED, SQL_SERVERS};
-use crate::conversation::{Conversation, head};
 
 /// The event of the consumer for each record, whose JSON is in the field `record`.
 pub(super) const CONSUMED: &str = "has consumed a record";

@@ -21,6 +21,7 @@ use klamm_schema_client::Settings;
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
+use klamm_sim_host::conversation::Conversation;
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, External, Process, Stage, Topic, Workload, host, url};
 use klamm_sql_sim::servers;
 
@@ -28,7 +29,6 @@ use crate::cdc::clients::Databases;
 use crate::cdc::{self, TOPIC as CAPTURED};
 use crate::connect::operator::{Wish, operator};
 use crate::connect::workers::{self, config};
-use crate::conversation::Conversation;
 use crate::groups::short_sessions;
 use crate::support::ERROR;
 use crate::{registry, rest};

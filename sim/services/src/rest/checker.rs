@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, Str};
+use klamm_sim_host::routes::Routes;
 use klamm_sim_host::waivers::{LATE_REQUEST, LOST_POLL, STALE_READ, UNKNOWN_OFFSET};
 use klamm_sim_host::{Checker, Observation, Origin, Stage, committed_records};
 use klamm_wire::messages::{OffsetCommitRequest, Request, Response};
 
 use super::causes::Causes;
 use super::{COMMIT, NAME, READERS, RECORD, SKIP, TOPIC};
-use crate::routes::Routes;
 use crate::support::{event, field};
 
 /// The commits of one group for one partition. A reader's offsets never decrease.

@@ -8,6 +8,7 @@ use klamm_wire::messages::Request;
 
 use super::server::{Server, is_refused, number};
 use super::{DEAD_LETTERS, KEYS, Kind, TOPIC};
+use crate::connect::commits::Commits;
 use crate::connect::failures::Failures;
 use crate::connect::operator::COMPARED;
 
@@ -25,8 +26,7 @@ pub(super) struct SinksChecker {
     failures: Failures,
     records: i64,
     partitions: i64,
-    /// For each partition, the highest offset that a task has tried to commit.
-    commits: BTreeMap<i64, i64>,
+    commits: Commits,
     /// What the operator still waits for.
     difference: Option<String>,
 }
@@ -40,13 +40,13 @@ impl SinksChecker {
             failures: Failures::default(),
             records,
             partitions,
-            commits: BTreeMap::new(),
+            commits: Commits::default(),
             difference,
         }
     }
 
     fn is_committed(&self, number: i64) -> bool {
-        self.commits.get(&(number % self.partitions)) > Some(&(number / self.partitions))
+        self.commits.covers((number % self.partitions) as i32, number / self.partitions)
     }
 
     fn good_records(&self) -> impl Iterator<Item = i64> {
@@ -102,10 +102,7 @@ impl Checker for SinksChecker {
                 self.difference = event.text("difference").map(str::to_owned)
             }
             Observation::Request(Request::OffsetCommit(request)) => {
-                for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
-                    let highest = self.commits.entry(partition.partition_index.into()).or_default();
-                    *highest = partition.committed_offset.max(*highest);
-                }
+                self.commits.on_request(request);
                 self.check_commits(stage);
             }
             _ => {}

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::{CloseReason, Event, ExchangeId, Halt, HttpEffect, HttpInput};
+use klamm_sim_host::routes::Routes;
 use klamm_sim_host::waivers::{CACHED_SCHEMA, STALE_READ};
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage};
 
@@ -10,7 +11,6 @@ use super::CLIENTS;
 use super::model::Model;
 use super::operation::{Answer, Kind, Operation};
 use crate::registry::is_misleading;
-use crate::routes::Routes;
 use crate::support::{ERROR, event, field};
 
 pub(super) const MODEL: CheckCode =

@@ -14,9 +14,9 @@ use klamm_service::http::header::WARNING;
 use klamm_service::{Cx, Event, RequestHead, ResponseHead};
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
+use klamm_sim_host::conversation::{Conversation, head};
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Workload, host};
 
-use crate::conversation::{Conversation, head};
 use crate::registry::{self, ALWAYS_TRANSITIVE, Registries, instance_name};
 use crate::support::ERROR;
 use checker::{ANSWERED, MODEL, SubjectsChecker};

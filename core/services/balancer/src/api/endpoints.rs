@@ -13,6 +13,7 @@ use super::access::Role;
 use super::error::Error;
 use super::parameters::Parameters;
 use crate::config::{Config, at_least, flag, throttle};
+use crate::flaw::Flaw;
 use crate::healing::AnomalyKind;
 use crate::journal::Limits;
 use crate::order::{Order, Strategy};
@@ -81,6 +82,11 @@ pub(super) struct TaskFilter {
     pub(super) statuses: BTreeSet<String>,
     pub(super) entries: usize,
     pub(super) has_responses: bool,
+}
+
+/// The name of each endpoint, for the simulator.
+pub fn endpoints() -> impl Iterator<Item = &'static str> {
+    ENDPOINTS.iter().map(Endpoint::path)
 }
 
 /// The name of the endpoint, and the role that it needs.
@@ -206,6 +212,10 @@ fn order(
     }
     order.excluded_topics.extend(from.pattern("excluded_topics")?);
     order.destinations = from.brokers("destination_broker_ids")?;
+    if Flaw::LimitsIgnored.is_on(config.flaw) {
+        order.limits = config.limits;
+    }
+    order.destinations.retain(|_| !Flaw::DestinationsIgnored.is_on(config.flaw));
     let is_about_disks = from.flag("rebalance_disk")? || name == "remove_disks";
     order.request.goals = goals(config, from, is_about_disks)?;
     let request = &mut order.request;

@@ -25,6 +25,7 @@ use serde_json::json;
 use crate::engine::{Engine, JobId};
 use crate::healing::Healer;
 use access::Check;
+pub use endpoints::endpoints;
 use error::Error;
 use parameters::Parameters;
 use tasks::{Answer, Asked, SESSION_COOKIE, TASK_HEADER, Tasks};

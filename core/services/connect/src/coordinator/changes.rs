@@ -11,6 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::Coordinator;
 use super::jobs::{Chore, Job, Lock, Origin, Step, wait_until};
 use crate::config::TargetState;
+use crate::flaw::WorkerFlaw;
 use crate::rest::{BODY_BYTES_MAX, Change, PutMode, Response};
 use crate::secrets::HIDDEN;
 use crate::signature;
@@ -144,6 +145,7 @@ impl Coordinator {
         for (key, value) in patch {
             match value {
                 Some(value) => config.insert(key.clone(), value.clone()),
+                None if WorkerFlaw::PatchKeepsKeys.is_on(self.config.flaw) => None,
                 None => config.remove(key),
             };
         }

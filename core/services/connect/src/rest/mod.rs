@@ -10,4 +10,5 @@ mod view;
 pub(crate) use command::{Change, Command, PutMode};
 pub(crate) use parse::{BODY_BYTES_MAX, Request};
 pub(crate) use response::Response;
+pub use routes::routes;
 pub(crate) use view::{View, offsets_json};

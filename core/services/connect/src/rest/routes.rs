@@ -13,7 +13,9 @@ use crate::config::TargetState;
 /// Gets the values of the parameters in the path.
 type Parser = fn(&Request<'_>, &[Str]) -> Result<Command, Response>;
 
-pub(super) const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(&[
+pub(super) const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(ENDPOINTS);
+
+const ENDPOINTS: &[(&str, &str, Parser)] = &[
     ("GET", "/", |_, _| query(Query::Root)),
     ("GET", "/health", |_, _| Ok(Command::Health)),
     ("GET", "/connectors", |request, _| {
@@ -55,7 +57,12 @@ pub(super) const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(&[
     ("POST", "/internal/connectors/{name}/tasks", put_tasks),
     ("PUT", "/connectors/{name}/fence", fence),
     ("PUT", "/internal/connectors/{name}/fence", fence),
-]);
+];
+
+/// The method and the path template of each endpoint, for the simulator.
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ENDPOINTS.iter().map(|(method, path, _)| (*method, *path))
+}
 
 fn query(query: Query) -> Result<Command, Response> {
     Ok(Command::Query(query))

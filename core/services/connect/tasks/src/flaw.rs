@@ -20,6 +20,9 @@ pub enum Flaw {
 
     /// The panic of a connector or task ends its worker.
     PanicEscapes,
+    /// A task reports that it is paused, and continues.
+    #[doc(hidden)]
+    PauseOnlyReported,
 }
 
 impl Flaw {

@@ -173,6 +173,9 @@ impl Runner {
                 let unit = Unit::Task(id.clone());
                 self.start(cx, run, unit, |runner, cx| runner.task(cx, id, connector, config, is_paused));
             }
+            Order::Pause(run, is_paused) if Flaw::PauseOnlyReported.is_on(self.settings.flaw) => {
+                Outbox { run, reports: &mut self.reports }.state(is_paused);
+            }
             Order::Pause(run, is_paused) => {
                 if let Some(slot) = self.slots.get_mut(&run).filter(|slot| slot.ending.is_none()) {
                     slot.job.get_mut().pause(&mut Outbox { run, reports: &mut self.reports }, is_paused);

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::clusters::describe_broker;
 use super::{Link, all_topics, change, describe_cluster, mismatch, not_found};
+use crate::config::Flaw;
 use crate::error::{Code, Error, Step};
 use crate::request::Request;
 
@@ -76,7 +77,13 @@ pub(crate) fn set(request: &Request) -> Step<Value> {
 }
 
 pub(crate) fn reset(request: &Request) -> Step<Value> {
-    apply(request, vec![ConfigChange::Unset(request.parameter("name").clone())], false)
+    let changes = vec![ConfigChange::Unset(request.parameter("name").clone())];
+    if request.optional("topic_name").is_some() && request.config.has_flaw(Flaw::SettingForAllTopics) {
+        for (name, _) in all_topics(request)? {
+            request.call(AdminCall::AlterConfigs(topic(name.clone()), changes.clone(), false))?;
+        }
+    }
+    apply(request, changes, false)
 }
 
 pub(crate) fn alter(request: &Request) -> Step<Value> {
@@ -121,6 +128,7 @@ fn list_many(request: &Request, kind: &str, resources: Vec<ConfigResource>) -> S
 
 fn apply(request: &Request, changes: Vec<ConfigChange>, validate_only: bool) -> Step<Value> {
     let resource = resource_in_path(request)?;
+    let validate_only = validate_only && !request.config.has_flaw(Flaw::ValidationApplied);
     let call = AdminCall::AlterConfigs(resource.clone(), changes, validate_only);
     change(request, noun(&resource), &resource.name, call)
 }

@@ -209,6 +209,12 @@ impl Changes {
             self.relations.insert(message.oid, None);
             return Ok(None);
         }
+        let known = self.relations.get(&message.oid).and_then(Option::as_ref);
+        if Flaw::RenameIgnored.is_on(context.flaw)
+            && known.is_some_and(|known| known.needed_columns().count() == message.columns.len())
+        {
+            return Ok(None);
+        }
         let Some(description) = self.description.take() else {
             return Ok(Some(Description::queries(
                 [message.oid],

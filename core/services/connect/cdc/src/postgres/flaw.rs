@@ -16,6 +16,9 @@ pub enum Flaw {
     SkipsRestOfTransaction,
     /// A slot that no longer exists is created again, without a snapshot.
     RecreatesLostSlot,
+    /// A table's new description is ignored if it has as many columns as the old one.
+    #[doc(hidden)]
+    RenameIgnored,
 }
 
 impl Flaw {

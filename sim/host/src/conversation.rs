@@ -6,16 +6,15 @@ use klamm_service::http::Method;
 use klamm_service::{
     Body, Collected, Collector, Cx, Halt, Input, RequestHead, ResponseHead, Service, Timestamp,
 };
-use klamm_sim_host::{Process, url};
 
-use crate::support::within;
+use crate::process::{Process, url};
 
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Long enough for most elections. Some requests are still given up before their server does so.
 const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(4);
 
 /// Chooses the requests of a client.
-pub(crate) trait Conversation: Clone + Debug + Send + 'static {
+pub trait Conversation: Clone + Debug + Send + 'static {
     /// The next request with its body. `None` ends the process.
     fn request(&mut self, cx: &mut Cx<'_, ()>) -> Option<(RequestHead, String)>;
 
@@ -34,7 +33,12 @@ pub(crate) trait Conversation: Clone + Debug + Send + 'static {
     }
 }
 
-pub(crate) fn head(method: Method, process: &str, path: &str) -> RequestHead {
+/// A time up to `most_ms` from now.
+pub fn within(cx: &mut Cx<'_, ()>, most_ms: u32) -> Timestamp {
+    cx.now.monotonic.after_ms(cx.rng.below(u64::from(most_ms) + 1).cast_signed())
+}
+
+pub fn head(method: Method, process: &str, path: &str) -> RequestHead {
     let mut head = RequestHead::new(method, format!("{}{path}", url(process)).parse().expect("a URL"));
     head.timeout = TIMEOUT;
     head
