@@ -24,6 +24,9 @@ pub(crate) struct Volume {
     turn: Arc<tokio::sync::Mutex<()>>,
 }
 
+// `turn` guards no data that a panic could leave inconsistent. The public `Disk` contains volumes, and has this trait.
+impl std::panic::RefUnwindSafe for Volume {}
+
 /// Bytes of a volume; -1 if unknown.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Space {
