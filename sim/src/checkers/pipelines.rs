@@ -66,7 +66,8 @@ pub(crate) fn shown(
         _ => return,
     };
     let object = format!("group {}, {} offset {offset}", pipeline.group, ledger.partitions[partition].name);
-    let subject = pipeline.subject(ledger).and(Scope::partition(&ledger.partitions[partition].name));
+    let subject =
+        pipeline.subject(ledger).and(Scope::partition(&ledger.partitions[partition].name)).during(..);
     ledger.raise(Violation::new(Check::Exo, now, object, sentence), &subject);
 }
 

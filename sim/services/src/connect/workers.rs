@@ -37,7 +37,8 @@ pub(crate) fn properties(draw: &mut Draw, is_exactly_once: bool) -> Config {
         ("config.storage.topic", "connect-configs"),
         ("status.storage.topic", "connect-status"),
         ("offset.storage.topic", "connect-offsets"),
-        ("offset.storage.partitions", "1"),
+        // A worker may create the topic first. With fewer partitions than declared, checkers would take it for incomplete.
+        ("offset.storage.partitions", "2"),
         ("offset.storage.replication.factor", "-1"),
         // Starts are counted, but the faults of a run end workers too often for the default limit.
         ("klamm.quarantine.starts", "1000"),

@@ -20,7 +20,7 @@ use klamm_sim_host::{
     host,
 };
 use klamm_wire::messages::Request;
-use klamm_wire::{ApiKey, ErrorCode};
+use klamm_wire::{ApiKey, ErrorCode, Uuid};
 
 use crate::lifecycle::{Judge, RESPONSE};
 use crate::rest::{create_proxy, draw_config};
@@ -69,6 +69,7 @@ impl Workload for Resources {
     }
 
     fn configure(&self, _: &mut Stream, config: &mut Config) {
+        config.cluster_id.get_or_insert_with(|| Uuid([7; 16]).into());
         config.authorizer = Some(Authorizer { super_users: [].into(), allow_if_no_acl: true });
     }
 

@@ -20,7 +20,7 @@ pub(super) const POSTGRES: &[Type] = types! {
     "float4" 700 "-1 b 0 -1 NULL": "1.5" "1.5", "-0.25" "-0.25";
     "float8" 701 "-1 b 0 -1 NULL": "0.1" "0.1", "-1e+100" "-1e+100";
     "numeric" 1700 "655366 b 0 -1 NULL": "-0.01" r#""/w==""#, "99999999.99" r#""AlQL4/8=""#;
-    "numeric" 1700 "-1 b 0 -1 NULL": "1.250" r#"{"scale":3,"value":"BOI="}"#;
+    "numeric" 1700 "-1 b 0 -1 NULL": "1.25" r#"{"scale":2,"value":"fQ=="}"#;
     "text" 25 "-1 b 0 -1 NULL": "" r#""""#, "NULL" r#""NULL""#, r#"é "😀""# r#""é \"😀\"""#;
     "bpchar" 1042 "7 b 0 -1 NULL": "a  " r#""a  ""#;
     "bytea" 17 "-1 b 0 -1 NULL": r"\x" r#""""#, r"\x00ff" r#""AP8=""#;
