@@ -19,7 +19,7 @@ pub(crate) const INSPECTED: &str = "has inspected a response";
 
 /// Each is completed with a broker's id.
 static REQUESTS: [(Method, &str, Check); 15] = [
-    (Method::POST, "add_broker?brokerid={}", only_fills),
+    (Method::POST, "add_broker?brokerid={}", fills),
     (Method::POST, "rebalance?destination_broker_ids={}", only_fills),
     (Method::POST, "remove_broker?brokerid={}", drains),
     (Method::POST, "demote_broker?brokerid={}", demotes),
@@ -170,6 +170,17 @@ fn only_fills(response: &Response<'_>) -> Result<(), String> {
     response.all_moves("copies to another broker", |change| {
         change.new.iter().all(|id| *id == response.broker || change.old.contains(id))
     })
+}
+
+/// A hard goal or a replication factor may need another broker.
+fn fills(response: &Response<'_>) -> Result<(), String> {
+    let is_required = |proposal: &Value| {
+        proposal["reason"].as_str().is_some_and(|reason| reason.contains("rack") || reason.contains("factor"))
+    };
+    let mut body = response.body.clone();
+    body["proposals"] =
+        items(&body["proposals"]).iter().filter(|proposal| !is_required(proposal)).cloned().collect();
+    only_fills(&Response { body, ..*response })
 }
 
 fn drains(response: &Response<'_>) -> Result<(), String> {

@@ -132,6 +132,7 @@ impl Order {
         }
         let is_other = |id: &BrokerId| !self.destinations.is_empty() && !self.destinations.contains(id);
         let others = model.brokers.iter().map(|broker| broker.id).filter(is_other);
+        request.destinations.clone_from(&self.destinations);
         match request.scope {
             Scope::Cluster if request.fill.is_empty() => request.fill.clone_from(&self.destinations),
             _ => request.excluded_brokers.extend(others),
@@ -142,7 +143,11 @@ impl Order {
             model.partitions.iter().find(|partition| partition.topic == *journal).map(Partition::brokers);
         if let Some(current) = current.filter(|_| !request.replication_factors.contains_key(journal)) {
             let keeps = |id| current.contains(id) && !request.drain.contains(id);
-            let possible = model.brokers.iter().filter(|it| request.accepts(it) || keeps(&it.id)).count();
+            let possible = model
+                .brokers
+                .iter()
+                .filter(|it| (request.accepts(it) && request.is_destination(it.id)) || keeps(&it.id))
+                .count();
             let wanted = current.len().max(if request.scope == Scope::Cluster { JOURNAL_FACTOR } else { 1 });
             request.replication_factors.insert(journal.clone(), wanted.min(possible).max(1));
         }

@@ -208,6 +208,7 @@ impl<'a> Layout<'a> {
         let part = &self.parts[index];
         let is_lost = |position: usize| self.model.partitions[index].replicas[position].is_offline;
         self.nodes[node].accepts
+            && (self.request.is_destination(self.nodes[node].id) || part.home_position(node).is_some())
             && part.slot(node).is_none()
             && !part.home_position(node).is_some_and(is_lost)
     }

@@ -24,6 +24,8 @@ pub struct Request {
     pub scope: Scope,
     /// New brokers. If there are any, soft goals copy replicas only to them. Their cordons do not count.
     pub fill: BTreeSet<BrokerId>,
+    /// If there are any, no goal copies a replica to another broker.
+    pub(crate) destinations: BTreeSet<BrokerId>,
     /// Brokers that lose all replicas.
     pub drain: BTreeSet<BrokerId>,
     /// Log directories whose replicas move to other directories of the same broker.
@@ -66,6 +68,7 @@ impl Default for Request {
             thresholds: Thresholds::default(),
             scope: Scope::Cluster,
             fill: BTreeSet::new(),
+            destinations: BTreeSet::new(),
             drain: BTreeSet::new(),
             drain_disks: BTreeSet::new(),
             demote: BTreeSet::new(),
@@ -86,6 +89,10 @@ impl Request {
             && !self.drain.contains(&broker.id)
             && !self.excluded_brokers.contains(&broker.id)
             && broker.disks.iter().any(|disk| self.accepts_on(broker, disk))
+    }
+
+    pub(crate) fn is_destination(&self, broker: BrokerId) -> bool {
+        self.destinations.is_empty() || self.destinations.contains(&broker)
     }
 
     /// Whether a disk may receive replicas.

@@ -365,3 +365,15 @@ fn large_clusters_are_planned() {
         }
     }
 }
+
+#[test]
+fn racks_are_repaired_only_with_the_given_destinations() {
+    let model = generate(Shape { brokers: 6, used: 4, racks: 3, ..PLAIN }, &mut Rng::new(1));
+    let receivers = |destinations| {
+        let moves =
+            plan(&model, &Request { fill: [4].into(), destinations, ..Request::default() }).unwrap().moves;
+        moves.iter().flat_map(|change| change.destinations()).collect::<BTreeSet<_>>()
+    };
+    assert!(receivers([].into()).len() > 1);
+    assert_eq!(receivers([4].into()), [4].into());
+}
