@@ -2,6 +2,8 @@
 //!
 //! Members see such a write only if the state is read again before it is overwritten, so the requests between brokers are watched.
 
+use core::ops::RangeInclusive;
+
 use klamm_core::edge::{ConnId, Reply, Request};
 use klamm_core::sorted::SortedMap;
 use klamm_core::types::{LeaderEpoch, SHARE_TOPIC, TopicIdPartition};
@@ -33,6 +35,8 @@ pub(crate) struct ShareAccesses {
     newest: SortedMap<Key, LeaderEpoch>,
     /// By connection and correlation id.
     waiting: SortedMap<(ConnId, i32), Vec<Access>>,
+    /// The offsets that brokers have sent for the last time that the delivery limit allows.
+    pub(crate) last_deliveries: Vec<(TopicIdPartition, RangeInclusive<i64>)>,
 }
 
 /// A request has arrived at a node.
@@ -72,6 +76,24 @@ pub(crate) fn asked(ledger: &mut Ledger, connection: ConnId, request: &Request) 
 
 /// A node answers a request.
 pub(crate) fn answered(ledger: &mut Ledger, now: Time, connection: ConnId, reply: &Reply) {
+    if let Some(Response::ShareFetch(response)) = &reply.body {
+        for (topic_id, data) in response
+            .responses
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(|data| (topic.topic_id, data)))
+        {
+            let partition = TopicIdPartition { topic_id, partition: data.partition_index };
+            let last = data
+                .acquired_records
+                .iter()
+                .filter(|range| range.delivery_count >= ledger.share_deliveries_max);
+            ledger
+                .share_accesses
+                .last_deliveries
+                .extend(last.map(|range| (partition, range.first_offset..=range.last_offset)));
+        }
+    }
+
     let accesses = ledger.share_accesses.waiting.remove(&(connection, reply.correlation_id));
     for access in accesses.unwrap_or_default() {
         let Some(state_epoch) = reply.body.as_ref().and_then(|answer| granted(&access, answer)) else {

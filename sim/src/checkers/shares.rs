@@ -10,7 +10,7 @@ use super::{Check, Violation};
 use crate::clock::Time;
 use crate::ledger::{Ledger, PartitionId};
 use crate::network::{NodeId, Stamp, Standing};
-use crate::waivers::{DEPOSED_LEADER, LOST_SHARE_STATE, Scope, Subject};
+use crate::waivers::{DEPOSED_LEADER, LOST_DELIVERIES, LOST_SHARE_STATE, Scope, Subject};
 
 /// A member's connection to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -214,10 +214,23 @@ pub(crate) fn finished(ledger: &mut Ledger, now: Time, group: &Str, partition: P
         let may_have_replaced = |successors: &Successors| successors.may_have_replaced(promise.id, **offset);
         !facts.given.contains_key(offset) && !successors.as_ref().is_some_and(may_have_replaced)
     });
-    if let Some(offset) = missing.map(|(offset, _)| *offset).next() {
+    for offset in missing.map(|(offset, _)| *offset).collect::<Vec<_>>() {
         let object = object(ledger, group, partition, offset);
         let sentence = format!("the group's start offset is {start}, but this record was never delivered");
-        let subject = subject(ledger, partition);
-        ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject);
+        let subject = subject(ledger, partition)
+            .granted_if(had_last_delivery(ledger, partition, offset), &LOST_DELIVERIES);
+        if ledger.raise(Violation::new(Check::Shr, now, object, sentence), &subject) {
+            return;
+        }
     }
+}
+
+fn had_last_delivery(ledger: &Ledger, partition: PartitionId, offset: i64) -> bool {
+    let name = &ledger.partitions[partition].name;
+    let topic_id = ledger.topics.get(&name.topic).and_then(|topic| topic.id);
+    ledger.share_accesses.last_deliveries.iter().any(|(sent, offsets)| {
+        topic_id.is_none_or(|id| id == sent.topic_id)
+            && sent.partition == name.partition
+            && offsets.contains(&offset)
+    })
 }

@@ -4,8 +4,14 @@
 use super::Waiver;
 use crate::checkers::Check;
 
-pub(super) const ALL: &[&Waiver] =
-    &[&FORGOTTEN_PRODUCER, &DEPOSED_LEADER, &EXPIRED_OFFSET, &RECREATED_GROUP, &CHANGED_VOTERS];
+pub(super) const ALL: &[&Waiver] = &[
+    &FORGOTTEN_PRODUCER,
+    &DEPOSED_LEADER,
+    &EXPIRED_OFFSET,
+    &RECREATED_GROUP,
+    &CHANGED_VOTERS,
+    &LOST_DELIVERIES,
+];
 
 /// The cause: the leader's log began after the producer's earlier records.
 pub const FORGOTTEN_PRODUCER: Waiver = Waiver {
@@ -43,4 +49,12 @@ pub const CHANGED_VOTERS: Waiver = Waiver {
     name: "changed-voters",
     checks: &[Check::Live],
     contract: "The reachable nodes make no progress if a pending change of the voters takes their majority away.",
+};
+
+/// The cause: a broker has sent the record's last allowed delivery, and no consumer has received any.
+pub const LOST_DELIVERIES: Waiver = Waiver {
+    name: "lost-deliveries",
+    checks: &[Check::Shr],
+    contract: "A share group counts a delivery whose response is lost, so a record can reach the delivery limit without reaching \
+               a consumer.",
 };

@@ -12,14 +12,6 @@ pub const ABANDONED_BATCH: Waiver = Waiver {
 };
 
 /// Not granted by any checker.
-pub const LOST_DELIVERIES: Waiver = Waiver {
-    name: "lost-deliveries",
-    checks: &[Check::Shr],
-    contract: "A share group counts a delivery whose response is lost, so a record can reach the delivery limit without reaching \
-               a consumer.",
-};
-
-/// Not granted by any checker.
 pub const SLOW_READER: Waiver = Waiver {
     name: "slow-reader",
     checks: &[Check::Ret],

@@ -8,6 +8,7 @@ mod topic;
 use std::collections::BTreeMap;
 
 use klamm_core::config::Config;
+use klamm_core::security::Principal;
 use klamm_core::security::acl::Authorizer;
 use klamm_rest::Flaw;
 use klamm_service::http::Method;
@@ -70,7 +71,10 @@ impl Workload for Resources {
 
     fn configure(&self, _: &mut Stream, config: &mut Config) {
         config.cluster_id.get_or_insert_with(|| Uuid([7; 16]).into());
-        config.authorizer = Some(Authorizer { super_users: [].into(), allow_if_no_acl: true });
+        config.authorizer = Some(Authorizer {
+            super_users: [Principal::anonymous(), Principal::user("node")].into(),
+            allow_if_no_acl: true,
+        });
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
