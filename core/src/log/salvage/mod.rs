@@ -92,17 +92,8 @@ impl Log {
         let id = draw(cx);
         let mut plan = RepairPlan { id, end, epochs, missing, untagged_from, is_settled: false };
 
-        if let Some(earlier) =
-            self.plan.take().filter(|earlier| earlier.agrees_with(&plan.epochs, epochs_end))
-        {
-            plan.id = earlier.id;
-            if !earlier.is_settled {
-                plan.untagged_from = untagged_from.min(earlier.untagged_from);
-                plan.missing = union(missing, earlier.missing);
-            }
-            if !earlier.is_settled && earlier.end >= end {
-                (plan.end, plan.epochs) = (earlier.end, earlier.epochs);
-            }
+        if let Some(earlier) = self.plan.take() {
+            plan.extend(*earlier, epochs_end);
         }
         self.plan = Some(plan.into());
     }

@@ -79,8 +79,32 @@ impl RepairPlan {
 
     /// Whether a log with these epochs has the history of the former log below `end`, as far as both know it.
     pub(in crate::log) fn agrees_with(&self, epochs: &LeaderEpochs, end: Offset) -> bool {
-        let last = end.min(self.end) - 1;
-        self.epochs.epoch_of(last).zip(epochs.epoch_of(last)).is_none_or(|(former, now)| former == now)
+        self.agrees_at(epochs, end.min(self.end) - 1)
+    }
+
+    fn agrees_at(&self, epochs: &LeaderEpochs, offset: Offset) -> bool {
+        self.epochs.epoch_of(offset).zip(epochs.epoch_of(offset)).is_none_or(|(former, now)| former == now)
+    }
+
+    /// Takes over what an earlier plan for the same history still owes. This plan's epochs are certain below `epochs_end`.
+    pub(super) fn extend(&mut self, earlier: Self, epochs_end: Offset) {
+        if !earlier.agrees_with(&self.epochs, epochs_end) {
+            return;
+        }
+        self.id = earlier.id;
+        if earlier.is_settled {
+            return;
+        }
+
+        self.untagged_from = self.untagged_from.min(earlier.untagged_from);
+        self.missing = super::union(self.missing, earlier.missing);
+        if earlier.end >= self.end {
+            self.end = earlier.end;
+            // Beyond that end, the replica may have acknowledged records of an epoch that the earlier plan does not know.
+            if earlier.agrees_at(&self.epochs, epochs_end - 1) {
+                self.epochs = earlier.epochs;
+            }
+        }
     }
 }
 
@@ -143,6 +167,26 @@ mod tests {
             damaged[bit / 8] ^= 1 << (bit % 8);
             assert_eq!(RepairPlan::parse(&damaged), None, "bit {bit}");
         }
+    }
+
+    #[test]
+    fn a_second_repair_keeps_the_longer_history() {
+        let plan = |end, starts: &[(i32, i64)]| {
+            let mut epochs = LeaderEpochs::default();
+            starts.iter().for_each(|(epoch, start)| _ = epochs.assign(*epoch, *start));
+            let missing = Missing { dropped_end: 0, superseded_end: 0 };
+            RepairPlan { id: 1, end, epochs, missing, untagged_from: 0, is_settled: false }
+        };
+        let earlier = plan(202, &[(0, 0), (3, 150)]);
+
+        let mut interrupted = plan(90, &[(0, 0)]);
+        interrupted.extend(earlier.clone(), 90);
+        assert_eq!(interrupted, earlier);
+
+        // The checkpoint has not yet followed the records of epoch 4.
+        let mut caught_up = plan(202, &[(0, 0), (3, 150), (4, 202)]);
+        caught_up.extend(earlier, 203);
+        assert_eq!((caught_up.end, caught_up.epochs.epoch_of(211)), (202, Some(4)));
     }
 
     #[test]
