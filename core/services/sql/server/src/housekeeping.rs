@@ -105,11 +105,13 @@ fn prepare(io: &mut Io<'_, '_>) -> Step {
         ("unclean.leader.election.enable", "false"),
     ];
     let commands = TopicSpec::new(new_topic(config.command_topic(), 1, replicas, configs));
-    let mut wanted = vec![TopicSpec { needs_one_partition: true, ..commands }];
+    let fits_cluster = config.command_replicas.is_none();
+    let mut wanted = vec![TopicSpec { needs_one_partition: true, fits_cluster, ..commands }];
     let log = &config.processing_log;
     if let Some(name) = config.processing_topic().filter(|_| log.creates_topic) {
         let (replicas, configs) = (log.replicas.unwrap_or(replicas), [("cleanup.policy", "delete")]);
-        wanted.push(TopicSpec::new(new_topic(name, log.partitions, replicas, configs)));
+        let topic = TopicSpec::new(new_topic(name, log.partitions, replicas, configs));
+        wanted.push(TopicSpec { fits_cluster: fits_cluster && log.replicas.is_none(), ..topic });
     }
 
     let prepared = io.node.log.prepare(io.cx, &config, wanted);
