@@ -62,10 +62,15 @@ pub fn partition_log(stage: &Stage, cluster: &str, topic: &str, partition: i32) 
 /// # Panics
 /// If there is no such cluster, or a batch cannot be decoded.
 pub fn committed_records(stage: &Stage, cluster: &str, topic: &str) -> Option<Vec<LoggedRecord>> {
-    let declared =
-        stage.clusters()[cluster_number(stage, cluster)].topics.iter().find(|it| *it.name == *topic);
+    let number = cluster_number(stage, cluster);
+    let declared = stage.clusters()[number].topics.iter().find(|it| *it.name == *topic);
+    // A topic has fewer partitions than declared if a client has created it first.
+    let actual = stage
+        .newest_image(number)
+        .and_then(|image| image.topic(topic))
+        .map_or(usize::MAX, |it| it.partitions.len());
     let logs: Vec<_> = (0..).map_while(|partition| partition_log(stage, cluster, topic, partition)).collect();
-    let is_complete = logs.len() >= declared.map_or(1, |topic| topic.partitions as usize);
+    let is_complete = logs.len() >= declared.map_or(1, |topic| actual.clamp(1, topic.partitions as usize));
     is_complete.then(|| logs.into_iter().flat_map(|log| log.records).collect())
 }
 

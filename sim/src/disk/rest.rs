@@ -73,11 +73,14 @@ impl Disk {
         hit
     }
 
-    /// The offset up to which the checkpoints say that a log is synced.
+    /// The offset up to which the checkpoints say that a log is synced, also after a power loss.
     pub(crate) fn vouched_end(&self, dir: DirIndex, partition: &TopicPartition) -> Offset {
-        let texts = SYNCED.iter().filter_map(|name| self.tree.content(&Path::new(dir, *name)));
-        let entries = texts.filter_map(|text| parse_offsets(text).ok()).flatten();
-        entries.filter(|(name, _)| name == partition).map(|(_, offset)| offset).max().unwrap_or(0)
+        let [cached, durable] = [&self.tree, &self.tree.durable_copy()].map(|tree| {
+            let texts = SYNCED.iter().filter_map(|name| tree.content(&Path::new(dir, *name)));
+            let entries = texts.filter_map(|text| parse_offsets(text).ok()).flatten();
+            entries.filter(|(name, _)| name == partition).map(|(_, offset)| offset).max().unwrap_or(0)
+        });
+        cached.min(durable)
     }
 
     /// The contents of a log's files whose names end so.

@@ -98,8 +98,6 @@ fn corrupt(
     };
     let is_spare = |other| other != node && repairs::relies_on(world, other, &corruption);
     let is_allowed = world.faults.corruptions.len() < CORRUPTIONS_MAX
-        // The CRC does not cover the magic byte.
-        && bytes.get(MAGIC) == Some(&2)
         && crate::checkers::scrubs::valid_batch(bytes).is_some()
         && (0..world.machines.len()).any(is_spare);
     if !is_allowed {

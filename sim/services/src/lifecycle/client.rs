@@ -89,11 +89,13 @@ impl<O: Object> Client<O> {
         body: &Value,
     ) -> &'static str {
         let explains = |state: &O| self.step(state, operation).0.accepts(status, body);
-        let is_rebalancing =
-            status == 409 && body["message"].as_str().is_some_and(|text| text.contains("rebalanc"));
+        let says = |word| body["message"].as_str().is_some_and(|text| text.contains(word));
+        let is_rebalancing = status == 409 && says("rebalanc");
+        // The controller places no replica on a broker that has not registered or is shutting down.
+        let lacks_brokers = status == 400 && says("INVALID_REPLICATION_FACTOR");
         match step.meanwhile {
             _ if self.objects.lock()[&self.name()] => DISTURBED,
-            _ if is_rebalancing => PENDING,
+            _ if is_rebalancing || lacks_brokers => PENDING,
             Meanwhile::Anything => PENDING,
             Meanwhile::Earlier if self.states.iter().any(explains) => OUTDATED,
             #[cfg(feature = "rest")]

@@ -62,10 +62,8 @@ impl Topic {
         });
 
         let step = Step::write(Method::POST, format!("{}/topics", self.layout.path), body, 201)
-            .returning(new.json(name));
-        // The controller refuses it until all brokers have registered.
-        let step =
-            if self.partitions == 0 { step.meanwhile(Anything) } else { step.requiring(false, REFUSED) };
+            .returning(new.json(name))
+            .requiring(self.partitions == 0, REFUSED);
         if !only_validates {
             *self = new;
         }

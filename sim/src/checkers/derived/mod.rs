@@ -57,9 +57,14 @@ impl Files {
             aborted_index: file(&format!("{base:020}.txnindex")),
             snapshot: file(&format!("{base:020}.snapshot")),
         };
-        let mut segments: Vec<Segment> =
-            disk.segments_by_base(log.dir, &name).into_iter().map(segment).collect();
-        segments.sort_unstable_by_key(|segment| segment.base);
+        let mut stored = disk.segments_by_base(log.dir, &name);
+        stored.sort_unstable_by_key(|(base, _)| *base);
+        // Nothing repairs a batch below the log start offset, so the files of its segment cannot be recomputed.
+        let unreadable = stored.iter().rposition(|(base, bytes)| {
+            *base < log.start && scrubs::first_corrupt(*base, bytes).is_some_and(|offset| offset < log.start)
+        });
+        let segments =
+            stored.into_iter().skip(unreadable.map_or(0, |index| index + 1)).map(segment).collect();
         let epochs = String::from_utf8_lossy(&file("leader-epoch-checkpoint")).into_owned();
         Some(Self {
             start: log.start,
