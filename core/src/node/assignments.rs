@@ -57,6 +57,8 @@ pub(crate) struct Assignments {
     /// Lost replicas that may be back in their directory at the controller. The metadata still shows the earlier loss, so it
     /// cannot confirm a new one: that is reported after the return has become visible.
     returning: SortedSet<TopicIdPartition>,
+    /// Damaged replicas that had reported their return from any earlier loss when the damage was found.
+    damaged_after_return: SortedSet<TopicIdPartition>,
     is_asking: bool,
     /// Nothing is sent before.
     retry_at: Option<Timestamp>,
@@ -74,10 +76,19 @@ impl Assignments {
     }
 
     /// A replica in use has lost synced records, at `offset` or before it.
-    pub(crate) fn lose_in_use(&mut self, id: TopicIdPartition, offset: Offset) {
+    pub(crate) fn lose_in_use(&mut self, id: TopicIdPartition, offset: Offset, has_returned: bool) {
         self.lost.insert(id);
         self.untold.insert(id);
         self.damaged.insert(id, offset);
+        if has_returned {
+            self.damaged_after_return.insert(id);
+        }
+    }
+
+    /// Whether a replica is damaged, but has lost nothing since its return that the metadata shows. A return removes it from the
+    /// ISR and the ELR, so if it is in either, it has caught up since.
+    pub(crate) fn is_damaged_after_return(&self, id: TopicIdPartition) -> bool {
+        self.damaged_after_return.contains(&id) && !self.returning.contains(&id)
     }
 
     /// Whether a replica in use is to be cut.
@@ -90,9 +101,15 @@ impl Assignments {
         self.damaged.get(&id).copied().filter(|_| !self.lost.contains(&id))
     }
 
+    /// A truncation has removed committed records of a replica whose loss the controller already knows.
+    pub(crate) fn lose_more(&mut self, id: TopicIdPartition) {
+        self.damaged_after_return.remove(&id);
+    }
+
     /// It is being cut.
     pub(crate) fn restart(&mut self, id: TopicIdPartition) {
         self.damaged.remove(&id);
+        self.damaged_after_return.remove(&id);
         self.restarted.insert(id);
     }
 
@@ -110,6 +127,7 @@ impl Assignments {
     pub(crate) fn forget_loss(&mut self, id: TopicIdPartition) {
         self.lost.remove(&id);
         self.damaged.remove(&id);
+        self.damaged_after_return.remove(&id);
         self.restarted.remove(&id);
     }
 

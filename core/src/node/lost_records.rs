@@ -71,7 +71,7 @@ impl Node {
         }
         let synced_end = self.partitions[&id].log.recovery_point();
         self.tell_loss(fx, id, Lost { log_end_offset: offset, synced_end });
-        self.assignments.lose_in_use(id, offset);
+        self.assignments.lose_in_use(id, offset, !self.is_lost_at_controller(id));
     }
 
     /// The state of a partition has changed, which may allow the next step in dealing with its damage.
@@ -97,6 +97,7 @@ impl Node {
             return;
         };
         if self.is_lost_at_controller(id) {
+            self.assignments.lose_more(id);
             return self.tell_loss(fx, id, lost);
         }
         // A log that is not in use is not set aside. Damage that it still has is reported again once it is used.

@@ -358,7 +358,7 @@ impl Node {
         let leader = partition.follower().and_then(|follower| follower.leader);
         if !self.assignments.is_damaged(id) {
             let first = partition.log.log_start_offset();
-            self.assignments.lose_in_use(id, first);
+            self.assignments.lose_in_use(id, first, !self.is_lost_at_controller(id));
         }
         let backoff_ms_max = self.env.config.replica_fetch_backoff_ms;
         if let Some(fetcher) = leader.and_then(|leader| self.fetchers.get_mut(&leader)) {

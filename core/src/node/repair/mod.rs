@@ -186,10 +186,9 @@ impl Node {
         }
         let me = self.env.config.node_id;
         let is_in_sync = self.env.image.partition(id).is_some_and(|state| state.is_in_sync_or_eligible(me));
-        let is_reported = !self.opening.contains(&id)
-            && !self.assignments.is_troubled(id)
-            && self.known_directory(id) != LOST_DIRECTORY;
-        if is_in_sync && is_reported {
+        let is_reported = self.assignments.is_damaged_after_return(id)
+            || (!self.assignments.is_troubled(id) && self.known_directory(id) != LOST_DIRECTORY);
+        if is_in_sync && is_reported && !self.opening.contains(&id) {
             let partition = self.partitions.get_mut(&id).expect("it was just looked at");
             partition.log.settle_repair(&mut self.env.cx(now, fx));
         }
