@@ -312,6 +312,8 @@ pub(super) fn replicas_are_repaired(world: &mut World) -> Result<(), Violation> 
     if world.faults.corruptions.is_empty() {
         return Ok(());
     }
+    // Only open logs are examined, and a node may still be restarting.
+    replicas_agree(world)?;
     demand_all(world, "the repair of all replicas", |world| crate::checkers::repairs::unrepaired(world))
 }
 
