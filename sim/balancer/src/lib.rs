@@ -71,9 +71,12 @@ impl Workload for Balancing {
         vec![Cluster::new(DEFAULT_CLUSTER).elastic().topic(Topic::new(TOPIC, draw.partitions(3, 5)))]
     }
 
-    fn configure(&self, _: &mut Stream, config: &mut klamm_core::config::Config) {
+    fn configure(&self, random: &mut Stream, config: &mut klamm_core::config::Config) {
         let id = config.node_id;
         config.rack.get_or_insert_with(|| format!("rack-{}", id % 3).into());
+        if random.chance(700_000) {
+            config.log_dir_space = (0..config.log_dirs).map(|_| (1 << 30, 1 << 29)).collect();
+        }
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

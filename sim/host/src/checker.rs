@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use klamm_service::{CallError, Event, ExchangeId, Halt, HttpEffect, HttpInput, Str};
+use klamm_service::{CallError, Event, ExchangeId, Halt, HttpEffect, HttpInput, MemoryStore, Metrics, Str};
 use klamm_sim::clock::Time;
 use klamm_sim::workload::{CheckCode, Stage};
 use klamm_wire::messages::{Request, Response};
@@ -32,6 +32,14 @@ pub trait Checker: 'static {
 
     /// The final checks, after [`Checker::unfinished`] has returned `None`.
     fn check(&mut self, _stage: &mut Stage) {}
+
+    /// In built-in workloads, called for each running task just before [`Checker::check`].
+    #[doc(hidden)]
+    fn inspect(&mut self, _stage: &mut Stage, _origin: &Origin, _metrics: &Metrics, _store: &MemoryStore) {}
+
+    /// In built-in workloads, called for what a process does after [`Checker::check`].
+    #[doc(hidden)]
+    fn observe_shutdown(&mut self, _stage: &mut Stage, _origin: &Origin, _observation: Observation<'_>) {}
 }
 
 /// One incarnation of a process. Origins are ordered by process, then by incarnation.

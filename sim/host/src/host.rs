@@ -12,7 +12,7 @@ use klamm_sim::workload::{self, Activity, Stage};
 use crate::checker::{Checker, Ending, Observation, Origin};
 use crate::process::{Call, Process, Reply};
 use crate::record;
-use crate::state::{Delivery, Host, Slot, TaskRef, Timer, asserting};
+use crate::state::{Delivery, Host, Phase, Slot, TaskRef, Timer, asserting};
 
 /// A task that asks for more wake-ups at one moment would keep a core busy.
 const WAKES_MAX: u32 = 1_000;
@@ -33,6 +33,7 @@ pub fn host(stage: &mut Stage, processes: Vec<Process>, checker: impl Checker) -
         last_link: 0,
         network: Network::new(stage.random("http", 0).bits(), stage.network().config),
         exchanges: BTreeMap::new(),
+        phase: Phase::Working,
     };
     for (index, process) in processes.into_iter().enumerate() {
         let name = process.name.clone();
@@ -75,17 +76,30 @@ impl Activity for Host {
     }
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        if self.phase != Phase::Working {
+            return self.shut_down(stage);
+        }
         if let Some(slot) = self.slots.iter().find(|slot| slot.process.is_awaited && !slot.is_finished) {
             return Some(format!("{} has not finished", slot.origin));
         }
         if self.timers.values().any(|timer| matches!(timer, Timer::Execute { replies: false, .. })) {
             return Some("a call that has failed may still take effect".to_owned());
         }
-        asserting(stage, "checker", |stage| self.checker.unfinished(stage)).flatten()
+        let missing = asserting(stage, "checker", |stage| self.checker.unfinished(stage)).flatten();
+        if missing.is_some() || !stage.checks_shutdown {
+            return missing;
+        }
+
+        self.inspect(stage);
+        asserting(stage, "checker", |stage| self.checker.check(stage));
+        self.phase = Phase::Checked;
+        self.shut_down(stage)
     }
 
     fn finish(&mut self, stage: &mut Stage) {
-        asserting(stage, "checker", |stage| self.checker.check(stage));
+        if self.phase == Phase::Working {
+            asserting(stage, "checker", |stage| self.checker.check(stage));
+        }
         for (process, slot) in self.slots.iter_mut().enumerate() {
             stage.hash(&slot.stores);
             for (link, connection) in slot.running.take().into_iter().flat_map(|it| it.connections) {

@@ -11,7 +11,8 @@ use klamm_sim::workload::Stage;
 use klamm_wire::frame::RequestHeader;
 
 use crate::checker::Observation;
-use crate::state::{Connection, Delivery, Host, TaskRef};
+use crate::shutdown;
+use crate::state::{Connection, Delivery, Host, Phase, TaskRef};
 
 /// How long the host takes at most to read the properties of a cluster.
 const DEFINITION_MS_MAX: u64 = 20;
@@ -94,6 +95,9 @@ impl Host {
     /// Closes one connection of a client, or all of them.
     fn disconnect(&mut self, stage: &mut Stage, at: TaskRef, client: ClientId, node: Option<&NodeRef>) {
         let Some(running) = &mut self.slots[at.process].running else { return };
+        if node.is_some() || self.phase != Phase::ShuttingDown {
+            running.tasks[at.task].memberships.remove(&client);
+        }
         let is_meant = |_: &Link, it: &mut Connection| {
             (it.task, it.client) == (at.task, client) && node.is_none_or(|node| *node == it.node)
         };
@@ -151,6 +155,9 @@ impl Host {
                     connection.pending.push_back((request.correlation_id, stage.now(), request.body.clone()));
                 }
                 self.observe_task(stage, at, Observation::Request(&request.body));
+                if let Some(task) = self.task(at) {
+                    shutdown::on_request(&mut task.memberships, client, &request.body);
+                }
                 self.maybe_pause(stage, at.process, &request.body);
                 let header = RequestHeader {
                     api_key: request.body.api_key(),
@@ -196,6 +203,13 @@ impl Host {
                 ClientInput::Disconnected(node)
             }
         };
+        match (self.task(at), &input) {
+            (Some(task), ClientInput::Response(_, _, response)) => {
+                shutdown::on_response(&mut task.memberships, client, response)
+            }
+            (Some(task), ClientInput::Disconnected(_)) => _ = task.memberships.remove(&client),
+            _ => {}
+        }
         self.input(stage, at, Input::Kafka(client, input));
     }
 }

@@ -27,6 +27,8 @@ mod record;
 #[doc(hidden)]
 pub mod routes;
 mod session;
+#[doc(hidden)]
+pub mod shutdown;
 mod simulation;
 mod source;
 mod state;

@@ -9,7 +9,8 @@ use klamm_sim::workload::Stage;
 
 use crate::checker::{Ending, Observation};
 use crate::process::url;
-use crate::state::{Delivery, Host, Running, Shutdown, Side, TaskRef, TaskState, Timer};
+use crate::shutdown::{self, SHUTDOWN};
+use crate::state::{Delivery, Host, Phase, Running, Shutdown, Side, TaskRef, TaskState, Timer};
 
 /// How long a graceful shutdown may take.
 const SHUTDOWN_MS: u64 = 10_000;
@@ -49,6 +50,7 @@ impl Host {
                 definitions: BTreeMap::new(),
                 exchanges: BTreeMap::new(),
                 calls: BTreeSet::new(),
+                memberships: BTreeMap::new(),
             });
         }
         slot.running = Some(running);
@@ -93,6 +95,13 @@ impl Host {
             let is_serving = state.exchanges.values().any(|(_, side)| *side == Side::Server);
             if !is_serving || stage.now() >= shutdown.stop_at {
                 state.has_got_stop = true;
+                if is_serving && self.phase == Phase::ShuttingDown {
+                    stage.violate(
+                        SHUTDOWN,
+                        &self.slots[process].origin,
+                        "it has not ended its requests in time",
+                    );
+                }
                 self.input(stage, at, Input::Stop);
             }
         }
@@ -149,6 +158,9 @@ impl Host {
                 (false, _) => format!("{what}; keys with lost uncommitted writes: {lost}"),
             }
         });
+        if self.phase == Phase::ShuttingDown && slot.process.has_faults {
+            shutdown::check(stage, slot, &running, ending);
+        }
         let requested_ms = running.shutdown.and_then(|shutdown| shutdown.down_ms);
         slot.is_finished = *ending == Ending::Halted(Halt::Done) && requested_ms.is_none();
         let down_ms =

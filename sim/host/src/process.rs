@@ -4,8 +4,8 @@ use std::any::Any;
 use std::fmt;
 
 use klamm_service::{
-    CallError, Caller, Cx, Effect, Environment, ExchangeId, Input, Instance, MemoryStore, Now, RequestHead,
-    Rng, Route, Service, Str, Timestamp,
+    CallError, Caller, Cx, Effect, Environment, ExchangeId, Input, Instance, MemoryStore, Metrics, Now,
+    RequestHead, Rng, Route, Service, Str, Timestamp,
 };
 use klamm_sim::clock::Time;
 use klamm_wire::messages::Request;
@@ -159,6 +159,8 @@ pub(crate) trait Task {
     fn take_effects(&mut self) -> Vec<Effect<Call>>;
     fn next_deadline(&self) -> Option<Timestamp>;
     fn next_exchange(&mut self) -> ExchangeId;
+    fn is_ready(&self) -> bool;
+    fn metrics(&self) -> Metrics;
 }
 
 struct TypedTask<S: Service, M> {
@@ -222,5 +224,15 @@ impl<S: Service, M: Model<Call = S::Call, Reply = S::Reply>> Task for TypedTask<
 
     fn next_exchange(&mut self) -> ExchangeId {
         self.environment.next_exchange()
+    }
+
+    fn is_ready(&self) -> bool {
+        self.service.is_ready()
+    }
+
+    fn metrics(&self) -> Metrics {
+        let mut metrics = Metrics::default();
+        self.service.metrics(&mut metrics);
+        metrics
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use klamm_client::{ClusterConfig, NodeRef};
 use klamm_service::{
     Bytes, CallError, CallId, ClientId, CloseReason, ClusterError, ClusterId, ExchangeId, Halt, MemoryStore,
-    RequestHead, ResponseHead,
+    RequestHead, ResponseHead, Str,
 };
 use klamm_sim::clients::ClientInput;
 use klamm_sim::clock::{Clock, Time};
@@ -29,6 +29,15 @@ pub(crate) struct Host {
     pub(crate) network: Network,
     /// By connection: each exchange has its own.
     pub(crate) exchanges: BTreeMap<usize, Exchange>,
+    pub(crate) phase: Phase,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Working,
+    /// The checker has made its final checks.
+    Checked,
+    ShuttingDown,
 }
 
 /// What outlives the incarnations of a process.
@@ -93,6 +102,7 @@ pub(crate) struct TaskState {
     pub(crate) definitions: BTreeMap<ClusterId, Option<usize>>,
     pub(crate) exchanges: BTreeMap<ExchangeId, (usize, Side)>,
     pub(crate) calls: BTreeSet<CallId>,
+    pub(crate) memberships: BTreeMap<ClientId, Str>,
 }
 
 /// A task of a process.
@@ -228,12 +238,18 @@ impl Host {
 
     pub(crate) fn observe(&mut self, stage: &mut Stage, process: usize, observation: Observation<'_>) {
         let (checker, origin) = (&mut self.checker, &self.slots[process].origin);
-        asserting(stage, "checker", |stage| checker.observe(stage, origin, observation));
+        asserting(stage, "checker", |stage| match self.phase {
+            Phase::Working => checker.observe(stage, origin, observation),
+            _ => checker.observe_shutdown(stage, origin, observation),
+        });
     }
 
     pub(crate) fn observe_task(&mut self, stage: &mut Stage, at: TaskRef, observation: Observation<'_>) {
         let (checker, origin) = (&mut self.checker, &self.slots[at.process].origin);
-        asserting(stage, "checker", |stage| checker.observe_task(stage, origin, at.task, observation));
+        asserting(stage, "checker", |stage| match self.phase {
+            Phase::Working => checker.observe_task(stage, origin, at.task, observation),
+            _ => checker.observe_shutdown(stage, origin, observation),
+        });
     }
 }
 

@@ -7,7 +7,7 @@ use klamm_operator::{Call, Config, Flaw, Operator};
 use klamm_service::http::Method;
 use klamm_service::{
     CallError, ClusterProperties, Cx, DEFAULT_CLUSTER, Effect, ExchangeId, HttpEffect, HttpInput, Input,
-    Secret, Service, Timestamp,
+    Metrics, Secret, Service, Timestamp,
 };
 use klamm_sim_host::{Model, Origin, Time, url};
 use klamm_wire::messages::Request;
@@ -112,5 +112,13 @@ impl Service for Hosted {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         self.operator.next_deadline()
+    }
+
+    fn is_ready(&self) -> bool {
+        self.operator.is_ready()
+    }
+
+    fn metrics(&self, into: &mut Metrics) {
+        self.operator.metrics(into);
     }
 }

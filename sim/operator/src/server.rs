@@ -126,6 +126,7 @@ impl Default for Server {
 
 impl Server {
     fn on_request(&mut self, cx: &mut Cx<'_, Call>, id: ExchangeId, head: &RequestHead, body: Bytes) {
+        assert!(head.headers.contains_key("authorization"), "{} {} has no token", head.method, head.uri);
         let segments = head.segments().expect("paths are text");
         let path: Vec<String> =
             segments.iter().skip_while(|it| *it != "namespaces").skip(2).map(|it| it.to_string()).collect();

@@ -6,11 +6,13 @@ use klamm_core::config::Config;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
 use klamm_sim_host::bystander::{BYSTANDER, with_bystander};
+use klamm_sim_host::shutdown::{METRIC, SHUTDOWN};
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Workload};
 
-/// A workload whose clusters have another team's topic and sometimes require SASL, and whose runs fail if they have compared nothing.
+/// A workload whose clusters have another team's topic and sometimes require SASL. Its runs fail if they have compared nothing,
+/// and end with a graceful shutdown.
 pub(crate) fn built_in(workload: impl Workload + 'static) -> Arc<dyn Workload> {
-    let checks = [workload.checks(), &[BYSTANDER]].concat();
+    let checks = [workload.checks(), &[BYSTANDER, METRIC, SHUTDOWN]].concat();
     Arc::new(BuiltIn(Box::new(workload), checks))
 }
 
@@ -43,6 +45,7 @@ impl Workload for BuiltIn {
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         stage.require_comparisons();
+        stage.checks_shutdown = true;
         self.0.start(stage)
     }
 }

@@ -129,6 +129,9 @@ pub struct Stage {
     faults_end: Time,
     pub(super) is_healed: bool,
     pub(super) requires_comparisons: bool,
+    /// Whether the host ends the run with a graceful shutdown of its processes, and checks that.
+    #[doc(hidden)]
+    pub checks_shutdown: bool,
 }
 
 impl Stage {
@@ -152,6 +155,7 @@ impl Stage {
             faults_end,
             is_healed: false,
             requires_comparisons: false,
+            checks_shutdown: false,
         }
     }
 

@@ -7,12 +7,13 @@ use klamm_client::producer::ProducerRecord;
 use klamm_core::config::Config;
 use klamm_service::Str;
 use klamm_sim::random::Stream;
+use klamm_sim_host::conversation::Conversation;
 use klamm_sim_host::{Process, Source, Stage, Time};
 use klamm_streams_core::{BytesRecord, Topology};
 use klamm_streams_runtime::{Guarantee, ThreadConfig};
 use klamm_wire::messages::Request;
 
-use crate::check::{Comparison, StreamsChecker};
+use crate::check::{Comparison, Querier, StreamsChecker};
 use crate::instance::{Board, Instance};
 
 pub(crate) const APPLICATION_ID: &str = "app";
@@ -25,11 +26,19 @@ pub(crate) struct Application {
     pub(crate) inputs: BTreeMap<Str, Arc<[ProducerRecord]>>,
     pub(crate) comparisons: Vec<(Str, Comparison)>,
     pub(crate) is_replayed: bool,
+    /// Whether a client sends interactive queries.
+    pub(crate) is_queried: bool,
 }
 
 impl Application {
     pub(crate) fn new(topology: Topology) -> Self {
-        Self { topology, inputs: BTreeMap::new(), comparisons: Vec::new(), is_replayed: true }
+        Self {
+            topology,
+            inputs: BTreeMap::new(),
+            comparisons: Vec::new(),
+            is_replayed: true,
+            is_queried: false,
+        }
     }
 
     /// Appends records to the input of a topic.
@@ -72,15 +81,19 @@ impl Application {
             }
             processes.push(source.process(stage));
         }
-        for index in 0..*stage.draw().random.pick(&[1, 2, 2, 3, 3]) {
+        let instances = *stage.draw().random.pick(&[1, 2, 2, 3, 3]);
+        for index in 0..instances {
             let name = Str::from(format!("instance-{index}"));
             let instance = Instance::new(name.clone(), self.topology.clone(), config.clone(), board.clone());
             let start_ms = stage.draw().between(0, if index == 0 { 0 } else { 4_000 });
             let threads = *stage.draw().random.pick(&[1, 1, 1, 2]);
             let process = with_pause(stage, Process::new(name, move |_| instance.clone()).tasks(threads));
+            let process = if self.is_queried { process.listening() } else { process };
             processes.push(process.starting_at(Time::default().after_ms(start_ms.into())));
         }
-        (processes, StreamsChecker::new(self, config, board, global_sources))
+        let querier = self.is_queried.then(|| Querier::new(&plan, instances));
+        processes.extend(querier.clone().map(|querier| querier.process("querier", 300)));
+        (processes, StreamsChecker::new(self, config, board, global_sources, querier))
     }
 }
 

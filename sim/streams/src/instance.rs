@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use klamm_service::{Cx, Halt, Input, Service, Str, Timestamp};
+use klamm_service::{Cx, Halt, HttpEffect, Input, Metrics, Service, Str, Timestamp};
 use klamm_streams_core::Topology;
 use klamm_streams_runtime::{Role, StreamService, ThreadConfig};
 
@@ -66,6 +66,9 @@ impl Service for Instance {
     type Reply = ();
 
     fn handle(&mut self, cx: &mut Cx<'_, ()>, input: Input<()>) {
+        if let (None, Input::Http(id, _)) = (&self.service, &input) {
+            cx.http(*id, HttpEffect::Abort);
+        }
         match &mut self.service {
             Some(service) => service.handle(cx, input),
             None if matches!(input, Input::Drain | Input::Stop) => return cx.halt(Halt::Done),
@@ -88,5 +91,13 @@ impl Service for Instance {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         self.service.as_ref().map_or(Some(self.look_at), Service::next_deadline)
+    }
+
+    fn is_ready(&self) -> bool {
+        self.service.as_ref().is_some_and(Service::is_ready)
+    }
+
+    fn metrics(&self, into: &mut Metrics) {
+        self.service.iter().for_each(|service| service.metrics(into));
     }
 }

@@ -71,7 +71,12 @@ impl Workload for Streams {
         config.flaw = Flaw::ALL.iter().copied().find(|flaw| stage.has_bug(flaw.slug()));
         // The fault-free runs have this bug too, as they would have any real bug of an operator.
         config.task.flaw = OperatorFlaw::ALL.iter().copied().find(|flaw| stage.has_bug(flaw.slug()));
-        let (processes, checker) = application(family, &case).start(stage, config);
+        // Under exactly-once a query waits for a commit, so some runs have none.
+        let application = Application {
+            is_queried: stage.random("queries", 0).chance(600_000),
+            ..application(family, &case)
+        };
+        let (processes, checker) = application.start(stage, config);
         host(stage, processes, checker)
     }
 }

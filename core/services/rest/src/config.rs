@@ -133,4 +133,10 @@ pub enum Flaw {
     /// A topic's setting is reset for every topic.
     #[doc(hidden)]
     SettingForAllTopics,
+    /// A shutdown does not close the consumer instances.
+    #[doc(hidden)]
+    InstancesAbandoned,
+    /// The metrics of the producers are not reported.
+    #[doc(hidden)]
+    RecordsNotCounted,
 }

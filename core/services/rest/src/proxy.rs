@@ -11,7 +11,7 @@ use klamm_service::{
     earliest,
 };
 
-use crate::config::Config;
+use crate::config::{Config, Flaw};
 use crate::consumer::{Consumers, task_of};
 use crate::error::{Code, Error, Step, Stop, isolated};
 use crate::produce::{Jobs, Results};
@@ -314,6 +314,7 @@ impl Service for Proxy {
                 self.ready.extend(self.requests.keys());
                 self.dirty.extend(self.consumers.instance_ids().into_iter().map(Part::Instance));
             }
+            Input::Stop if self.config.has_flaw(Flaw::InstancesAbandoned) => return cx.halt(Halt::Done),
             Input::Stop => {
                 self.stops_at = Some(cx.now.monotonic.after_ms(STOP_TIMEOUT_MS));
                 self.consumers.instance_ids().into_iter().for_each(|id| self.close_instance(cx, id));
@@ -338,7 +339,9 @@ impl Service for Proxy {
         into.gauge("klamm_rest_clients", help, &[], self.sessions.len() as f64);
         let help = "Memory of the requests without a response";
         into.gauge("klamm_rest_buffered_bytes", help, &[], self.buffered_bytes as f64);
-        self.jobs.metrics(into);
+        if !self.config.has_flaw(Flaw::RecordsNotCounted) {
+            self.jobs.metrics(into);
+        }
         self.consumers.metrics(into);
     }
 

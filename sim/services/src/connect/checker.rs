@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event};
+use klamm_service::{DEFAULT_CLUSTER, Event, MemoryStore, Metrics};
+use klamm_sim_host::shutdown::{METRIC, SHUTDOWN};
 use klamm_sim_host::{
     CheckCode, Checker, External, LoggedRecord, Observation, Origin, Stage, Time, committed_records,
 };
 use klamm_wire::messages::Request;
 
-use super::classes::{ALIVE, PULSE_MS, STARTED};
+use super::classes::{ALIVE, PULSE_MS, STARTED, STOPS};
 use super::failures::Failures;
 use super::operator::COMPARED;
 use super::pauses::Pauses;
@@ -47,6 +48,8 @@ struct Instance {
     rank: usize,
     task: (String, i64),
     heard: Time,
+    /// Its worker, until that tells it to stop.
+    worker: Option<Origin>,
 }
 
 #[derive(Debug)]
@@ -78,13 +81,19 @@ impl ConnectChecker {
         }
     }
 
-    fn on_event(&mut self, stage: &Stage, event: &Event) {
+    fn on_event(&mut self, stage: &Stage, origin: &Origin, event: &Event) {
         match event.name {
             STARTED | ALIVE => {
                 let task = (event.text("task").unwrap_or_default().to_owned(), field(event, "revision"));
-                let instance = Instance { rank: self.instances.len(), task, heard: stage.now() };
+                let instance = Instance {
+                    rank: self.instances.len(),
+                    task,
+                    heard: stage.now(),
+                    worker: Some(origin.clone()),
+                };
                 self.instances.entry(field(event, "instance")).or_insert(instance).heard = stage.now();
             }
+            STOPS => self.instances.get_mut(&field(event, "instance")).expect("it has started").worker = None,
             FINISHED => _ = self.finished.entry(field(event, "stream")).or_insert(stage.now()),
             COMPARED => self.difference = event.text("difference").map(str::to_owned),
             _ => {}
@@ -182,10 +191,46 @@ impl Checker for ConnectChecker {
         match observation {
             Observation::Event(event) => {
                 self.pauses.on_event(stage, origin, event);
-                self.on_event(stage, event);
+                self.on_event(stage, origin, event);
             }
             Observation::Request(Request::OffsetCommit(request)) => {
                 self.commits.on_request(request);
+            }
+            _ => {}
+        }
+    }
+
+    fn inspect(&mut self, stage: &mut Stage, origin: &Origin, metrics: &Metrics, _: &MemoryStore) {
+        for task in self.expected.tasks.iter().filter_map(|(name, _)| name.strip_prefix("source-")) {
+            let [polled, written, active] = ["poll_total", "write_total", "active_count"].map(|name| {
+                let name = format!("kafka_connect_source_task_source_record_{name}");
+                metrics.value(&name, &[("connector", "source"), ("task", task)]).unwrap_or(0.0)
+            });
+            if !(written..=written + active).contains(&polled) {
+                stage.violate(
+                    METRIC,
+                    origin,
+                    format!(
+                        "source-{task} counts {polled} polled records, {written} written and {active} active"
+                    ),
+                );
+            }
+        }
+    }
+
+    fn observe_shutdown(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        match observation {
+            Observation::Event(event) => self.on_event(stage, origin, event),
+            Observation::Ended(_) => {
+                if let Some(instance) =
+                    self.instances.values().find(|instance| instance.worker.as_ref() == Some(origin))
+                {
+                    stage.violate(
+                        SHUTDOWN,
+                        origin,
+                        format!("it has never told the task {} to stop", instance.task.0),
+                    );
+                }
             }
             _ => {}
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use klamm_connect_api::{
     Catalog, Config, ConfigDef, ConfigKey, ConfigType, Connector, ConnectorClass, ConnectorType, Cx, Error,
-    Machine, Task, TaskContext, TaskId,
+    Input, Machine, Task, TaskContext, TaskId,
 };
 use klamm_service::{Event, Timestamp};
 
@@ -13,6 +13,7 @@ use super::source::NumberSource;
 
 pub(super) const STARTED: &str = "a task has started";
 pub(super) const ALIVE: &str = "a task is alive";
+pub(super) const STOPS: &str = "a task is told to stop";
 pub(super) const WORKS: &str = "a task handles records";
 pub(super) const PULSE_MS: i64 = 500;
 
@@ -116,7 +117,10 @@ impl Pulse {
         pulse
     }
 
-    pub(super) fn on_time(&mut self, cx: &mut Cx<'_>) {
+    pub(super) fn on_input(&mut self, cx: &mut Cx<'_>, input: &Input) {
+        if matches!(input, Input::Stop) {
+            cx.observe(self.describe(Event::debug(STOPS)));
+        }
         if self.next <= cx.now.monotonic {
             self.next = cx.now.monotonic.after_ms(PULSE_MS);
             cx.observe(self.describe(Event::debug(ALIVE)));

@@ -81,7 +81,7 @@ impl TableSink {
 
 impl Machine for TableSink {
     fn handle(&mut self, cx: &mut Cx<'_>, input: Input) -> Result<(), Error> {
-        self.pulse.on_time(cx);
+        self.pulse.on_input(cx, &input);
         if let Input::Reply(id, result) = input {
             let (_, places) =
                 self.writing.take_if(|(call, _)| *call == id).expect("a reply reaches its caller");

@@ -74,8 +74,8 @@ impl NumberSource {
 }
 
 impl Machine for NumberSource {
-    fn handle(&mut self, cx: &mut Cx<'_>, _: Input) -> Result<(), Error> {
-        self.pulse.on_time(cx);
+    fn handle(&mut self, cx: &mut Cx<'_>, input: Input) -> Result<(), Error> {
+        self.pulse.on_input(cx, &input);
         self.ready_at.take_if(|at| *at <= cx.now.monotonic);
         Ok(())
     }

@@ -204,6 +204,32 @@ impl MirrorChecker {
     }
 }
 
+/// Kafka's checkpoint connector translates with the offset syncs if it takes over. Each must name a record and its copy.
+fn check_offset_syncs(stage: &mut Stage, pairs: &BTreeMap<TopicPartition, Pair>) {
+    let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | i64::from(*byte));
+    for (cluster, other) in [(A, B), (B, A)] {
+        let syncs = committed_records(stage, cluster, &format!("mm2-offset-syncs.{other}.internal"));
+        for (key, value) in syncs.into_iter().flatten().filter_map(|record| record.key.zip(record.value)) {
+            let (topic, partition) = key[2..].split_at(key.len() - 6);
+            let is_meant = |name: &TopicPartition| {
+                name.topic.as_bytes()[2..] == *topic && i64::from(name.partition) == number(partition)
+            };
+            let Some((name, pair)) = pairs.iter().find(|(name, _)| is_meant(name)) else { continue };
+
+            let (upstream, downstream) = (number(&value[..8]), number(&value[8..]));
+            let copy = pair.target.iter().find(|copy| copy.offset == downstream);
+            stage.compared(OFFSET, 1);
+            if copy.and_then(|copy| pair.upstream(copy)) != Some(upstream) {
+                stage.violate(
+                    OFFSET,
+                    name,
+                    format!("an offset sync maps {upstream} to {downstream}, which is not its copy"),
+                );
+            }
+        }
+    }
+}
+
 /// The records of each partition.
 fn logs(
     stage: &Stage,
@@ -297,9 +323,10 @@ impl Checker for MirrorChecker {
         )
     }
 
-    /// Only counts: the comparisons are repeated until the run has finished.
+    /// Mostly counts: the other comparisons are repeated until the run has finished.
     fn check(&mut self, stage: &mut Stage) {
         let pairs = self.pairs(stage).expect("the run has waited for them");
+        check_offset_syncs(stage, &pairs);
         stage.compared(COPY, pairs.values().map(|pair| pair.target.len()).sum());
         stage.compared(OFFSET, self.checkpoints.len() + self.history.len() + self.consumed.len());
 

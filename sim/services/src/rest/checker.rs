@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, Str};
+use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, MemoryStore, Metrics, Str};
 use klamm_sim_host::routes::Routes;
+use klamm_sim_host::shutdown::METRIC;
 use klamm_sim_host::waivers::{LATE_REQUEST, LOST_POLL, STALE_READ, UNKNOWN_OFFSET};
 use klamm_sim_host::{Checker, Observation, Origin, Stage, committed_records};
 use klamm_wire::messages::{OffsetCommitRequest, Request, Response};
@@ -35,6 +36,10 @@ pub(super) struct RestChecker {
     created: BTreeMap<Str, Str>,
     /// Claims that their owner has released, or that another proxy has deleted.
     ended: BTreeSet<Str>,
+    /// The records that were acknowledged to a writer.
+    acknowledged: usize,
+    /// The written records according to the metrics of all proxies; `None` if one has restarted.
+    counted: Option<usize>,
 }
 
 impl RestChecker {
@@ -48,6 +53,8 @@ impl RestChecker {
             stale,
             created,
             ended,
+            acknowledged: 0,
+            counted: Some(0),
         }
     }
 
@@ -66,6 +73,7 @@ impl RestChecker {
         let text = |key| Str::from(event.text(key).unwrap_or_default());
         match event.name {
             "record" => {
+                self.acknowledged += usize::from(origin.process.starts_with("writer"));
                 _ = self.records.insert((
                     field(event, "number"),
                     field(event, "partition"),
@@ -129,6 +137,17 @@ impl RestChecker {
 }
 
 impl Checker for RestChecker {
+    fn observe(&mut self, _: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        if matches!(observation, Observation::Ended(_)) && origin.process.starts_with("proxy") {
+            self.counted = None;
+        }
+    }
+
+    fn inspect(&mut self, _: &mut Stage, _: &Origin, metrics: &Metrics, _: &MemoryStore) {
+        let written = metrics.value("klamm_rest_produced_records_total", &[("result", "written")]);
+        self.counted = self.counted.map(|sum| sum + written.unwrap_or(0.0) as usize);
+    }
+
     fn observe_task(
         &mut self,
         stage: &mut Stage,
@@ -199,6 +218,16 @@ impl Checker for RestChecker {
                     format!("record {number} was sent once, and is in the log twice"),
                 );
             }
+        }
+        if let Some(counted) =
+            self.counted.filter(|counted| !(self.acknowledged..=places.len()).contains(counted))
+        {
+            let sentence = format!(
+                "they count {counted} records, {} were acknowledged, and the log has {}",
+                self.acknowledged,
+                places.len()
+            );
+            stage.violate(METRIC, "proxies", sentence);
         }
         for (number, partition, offset) in &self.records {
             let is_waived = || {

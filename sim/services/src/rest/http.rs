@@ -29,7 +29,14 @@ pub(super) fn read(cx: &mut Cx<'_, ()>, collected: &Collected) -> (u16, Vec<Valu
     if !is_explained || (status != 503 && values.is_err()) {
         unexpected(cx, format!("status {status}: {}", String::from_utf8_lossy(body)));
     }
-    (status, values.unwrap_or_default())
+    let values: Vec<Value> = values.unwrap_or_default();
+    if values.len() > 1 && body.trim_ascii().split(|byte| *byte == b'\n').count() != values.len() {
+        unexpected(
+            cx,
+            format!("the results of a stream are not on separate lines: {}", String::from_utf8_lossy(body)),
+        );
+    }
+    (status, values)
 }
 
 pub(super) fn integer(object: &Value, key: &str) -> i64 {

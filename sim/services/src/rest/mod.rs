@@ -17,6 +17,7 @@ use reader::{Reader, Role};
 use writer::Writer;
 
 const TOPIC: &str = "orders";
+const EMPTY_TOPIC: &str = "empty";
 const WRITERS: u32 = 2;
 /// Each reads the whole topic in a group of its own, with this name.
 const READERS: [(&str, Role); 2] = [("assigned", Role::Assigned), ("subscribed", Role::Subscribed)];
@@ -32,7 +33,7 @@ const NAME: CheckCode = CheckCode::new("NAME", "two proxies own a consumer insta
 
 pub(crate) const DROPS_RECORDS: Bug =
     Bug::new("rest-of-page-dropped", "a proxy drops the records that do not fit into the response of a poll");
-const BUGS: [Bug; 4] = [
+const BUGS: [Bug; 6] = [
     Bug::new("offset-within-request", "a proxy computes offsets as if each request had its own batch"),
     Bug::new("commit-not-awaited", "a proxy acknowledges a commit before the coordinator has"),
     Bug::new(
@@ -40,9 +41,17 @@ const BUGS: [Bug; 4] = [
         "a proxy creates a consumer instance without reading the claims to its name",
     ),
     DROPS_RECORDS,
+    Bug::new("instances-abandoned", "a proxy shuts down without closing its consumer instances"),
+    Bug::new("records-not-counted", "the metrics of a proxy lack the produced records"),
 ];
-const FLAWS: [Flaw; 4] =
-    [Flaw::OffsetWithinRequest, Flaw::CommitNotAwaited, Flaw::ClaimNotAwaited, Flaw::RestOfPageDropped];
+const FLAWS: [Flaw; 6] = [
+    Flaw::OffsetWithinRequest,
+    Flaw::CommitNotAwaited,
+    Flaw::ClaimNotAwaited,
+    Flaw::RestOfPageDropped,
+    Flaw::InstancesAbandoned,
+    Flaw::RecordsNotCounted,
+];
 
 pub(crate) struct Rest;
 
@@ -64,15 +73,20 @@ impl Workload for Rest {
     }
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
-        vec![Cluster::new(DEFAULT_CLUSTER).topic(Topic::new(TOPIC, draw.partitions(1, 3)))]
+        vec![
+            Cluster::new(DEFAULT_CLUSTER)
+                .topic(Topic::new(TOPIC, draw.partitions(1, 3)))
+                .topic(Topic::new(EMPTY_TOPIC, 1)),
+        ]
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         let (proxies, records) = (stage.draw().between(2, 3), stage.draw().records(15, 40));
         let partitions = stage.clusters()[0].topics[0].partitions;
-        let mut processes = Vec::new();
+        let (mut processes, mut timeout_ms) = (Vec::new(), u32::MAX);
         for index in 0..proxies {
             let config = draw_config(stage);
+            timeout_ms = timeout_ms.min(config.instance_timeout_ms);
             let process = Process::new(format!("proxy-{index}"), move |cx| create_proxy(cx, config.clone()));
             processes.push(process.listening().tasks(stage.draw().between(1, 2) as usize));
         }
@@ -89,6 +103,8 @@ impl Workload for Rest {
             let rival = move |_: &mut Cx<'_, ()>| Reader::new("rivals", Role::Rival, proxies, partitions);
             processes.push(Process::new(format!("rival-{index}"), rival).without_faults().awaited());
         }
+        let waiting = move |_: &mut Cx<'_, ()>| Reader::new("waiting", Role::Waiting(timeout_ms), proxies, 1);
+        processes.push(Process::new("waiting", waiting).without_faults());
         let checker = RestChecker::new(stage);
         host(stage, processes, checker)
     }

@@ -4,8 +4,8 @@ use klamm_service::http::Method;
 use klamm_service::{Body, Collector, Cx, Event, Halt, Input, Service, Timestamp};
 use serde_json::{Value, json};
 
-use super::TOPIC;
 use super::http::{BODY_BYTES_MAX, head, integer, read};
+use super::{EMPTY_TOPIC, TOPIC};
 use crate::support::within;
 
 const RIVAL_ROUNDS: u32 = 5;
@@ -18,6 +18,8 @@ pub(super) enum Role {
     Subscribed,
     /// Only creates and deletes an instance, while another client does the same.
     Rival,
+    /// Polls an empty topic with this timeout. A shutdown must not wait for it.
+    Waiting(u32),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,13 +67,20 @@ impl Reader {
             .map(|(index, next)| json!({"topic": TOPIC, "partition": index, "offset": next - 1}));
         let entries: Value = entries.collect();
         let settings = json!({"name": "one", "format": "json", "auto.offset.reset": "earliest", "auto.commit.enable": "false"});
+        let poll = match self.role {
+            Role::Waiting(timeout_ms) => format!("/records?timeout={timeout_ms}"),
+            _ => "/records".to_owned(),
+        };
         let (method, path, body) = match self.step {
             Step::Create => (Method::POST, "", settings),
             Step::Subscribe if self.role == Role::Assigned => {
                 (Method::POST, "/assignments", json!({"partitions": entries}))
             }
+            Step::Subscribe if matches!(self.role, Role::Waiting(_)) => {
+                (Method::POST, "/subscription", json!({"topics": [EMPTY_TOPIC]}))
+            }
             Step::Subscribe => (Method::POST, "/subscription", json!({"topics": [TOPIC]})),
-            Step::Poll => (Method::GET, "/records", Value::Null),
+            Step::Poll => (Method::GET, poll.as_str(), Value::Null),
             Step::Commit => (Method::POST, "/offsets", json!({"offsets": entries})),
             Step::Verify => (Method::GET, "/offsets", json!({"partitions": entries})),
             Step::Delete => (Method::DELETE, "", Value::Null),

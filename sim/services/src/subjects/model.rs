@@ -16,7 +16,9 @@ const VERSION_NOT_DELETED: i64 = 40407;
 const NO_LEVEL: i64 = 40408;
 const NO_MODE: i64 = 40409;
 const INCOMPATIBLE: i64 = 40901;
+const INVALID_SCHEMA: i64 = 42201;
 const READ_ONLY: i64 = 42205;
+const REFERENCED: i64 = 42206;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Version {
@@ -24,6 +26,8 @@ struct Version {
     number: u64,
     id: u64,
     schema: u64,
+    /// A version of the first subject.
+    reference: Option<u64>,
     is_deleted: bool,
 }
 
@@ -77,7 +81,7 @@ impl Model {
             Kind::LookUp => self
                 .of(subject, flag)?
                 .iter()
-                .rfind(|version| version.schema == schema)
+                .rfind(|version| version.schema == schema && version.reference.is_none())
                 .map(shown)
                 .ok_or(NO_SCHEMA),
             Kind::TestSubject => Ok(self.allows(operation).into()),
@@ -90,6 +94,12 @@ impl Model {
             Kind::Versions => Ok(numbers(&self.of(subject, flag)?)),
             Kind::Version => Ok(shown(&self.select(operation, flag)?)),
             Kind::VersionText => Ok(self.select(operation, flag)?.schema.into()),
+            Kind::Referrers => {
+                let live = self
+                    .referrers(self.select(operation, operation.version.is_some())?)
+                    .filter(|referrer| !referrer.is_deleted);
+                Ok(json!(live.map(|referrer| referrer.id).collect::<BTreeSet<_>>()))
+            }
             Kind::Id | Kind::IdText => Ok(identified?.schema.into()),
             Kind::IdSubjects => identified.map(|_| json!(with_id.map(name).collect::<BTreeSet<_>>())),
             Kind::IdVersions => identified.map(|_| {
@@ -123,6 +133,21 @@ impl Model {
         self.of(operation.subject, with_deleted)?.into_iter().rfind(is_selected).ok_or(NO_VERSION)
     }
 
+    fn referrers(&self, target: Version) -> impl Iterator<Item = &Version> {
+        self.versions
+            .iter()
+            .filter(move |version| target.subject == 0 && version.reference == Some(target.number))
+    }
+
+    /// A soft-deleted referrer prevents only the permanent deletion.
+    fn require_unreferenced(&self, target: Version) -> Result<(), i64> {
+        if self.referrers(target).any(|referrer| target.is_deleted || !referrer.is_deleted) {
+            Err(REFERENCED)
+        } else {
+            Ok(())
+        }
+    }
+
     fn is_compatible(&self, operation: &Operation, old: &Version) -> bool {
         let (level, format) = (self.level(Some(operation.subject)), operation.format());
         let demands = |direction| level.starts_with(direction) || level.starts_with("FULL");
@@ -139,11 +164,22 @@ impl Model {
 
     fn register(&mut self, operation: &Operation) -> Result<Version, i64> {
         let Operation { subject, schema, .. } = *operation;
+        let reference = operation.reference();
+        let is_same = |version: &Version| (version.schema, version.reference) == (schema, reference);
+        let target =
+            self.versions.iter().find(|version| version.subject == 0 && Some(version.number) == reference);
+        if reference.is_some() && target.is_none() {
+            return Err(INVALID_SCHEMA);
+        }
+
         let own = self.of(subject, true).unwrap_or_default();
-        if let Some(existing) = own.iter().find(|version| version.schema == schema && !version.is_deleted) {
+        if let Some(existing) = own.iter().find(|version| is_same(version) && !version.is_deleted) {
             return Ok(*existing);
         }
         self.require_writable(Some(subject))?;
+        if target.is_some_and(|target| target.is_deleted) {
+            return Err(INVALID_SCHEMA);
+        }
         if !self.allows(operation) {
             return Err(INCOMPATIBLE);
         }
@@ -151,13 +187,14 @@ impl Model {
         let id = self
             .versions
             .iter()
-            .find(|version| version.schema == schema)
+            .find(|version| is_same(version))
             .map_or(self.last_id + 1, |version| version.id);
         let version = Version {
             subject,
             number: own.last().map_or(1, |last| last.number + 1),
             id,
             schema,
+            reference,
             is_deleted: false,
         };
         self.last_id = self.last_id.max(id);
@@ -174,6 +211,7 @@ impl Model {
             (live, _) => live.unwrap_or(all),
         };
 
+        deleted.iter().try_for_each(|version| self.require_unreferenced(*version))?;
         deleted.iter().for_each(|version| self.delete(*version));
         self.remove_settings(subject);
         Ok(numbers(&deleted))
@@ -188,6 +226,7 @@ impl Model {
             return Err(if is_permanent { VERSION_NOT_DELETED } else { VERSION_DELETED });
         }
 
+        self.require_unreferenced(version)?;
         self.delete(version);
         if !is_permanent && self.of(subject, false).is_err() {
             self.remove_settings(subject);

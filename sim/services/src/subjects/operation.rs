@@ -37,10 +37,11 @@ pub(super) enum Kind {
     IdText,
     IdSubjects,
     IdVersions,
+    Referrers,
 }
 
 /// The weight, the method and the path of each kind. `flag` is the value of the last parameter.
-static KINDS: [(Kind, usize, Method, &str); 21] = [
+static KINDS: [(Kind, usize, Method, &str); 22] = [
     (Kind::Register, 12, Method::POST, "/subjects/{subject}/versions?unused"),
     (Kind::DeleteSubject, 3, Method::DELETE, "/subjects/{subject}?permanent"),
     (Kind::DeleteVersion, 5, Method::DELETE, "/subjects/{subject}/versions/{version}?permanent"),
@@ -62,6 +63,7 @@ static KINDS: [(Kind, usize, Method, &str); 21] = [
     (Kind::IdText, 1, Method::GET, "/schemas/ids/{id}/schema?subject={context}&unused"),
     (Kind::IdSubjects, 1, Method::GET, "/schemas/ids/{id}/subjects?subject={context}&deleted"),
     (Kind::IdVersions, 1, Method::GET, "/schemas/ids/{id}/versions?subject={context}&deleted"),
+    (Kind::Referrers, 1, Method::GET, "/subjects/{subject}/versions/{version}/referencedby?unused"),
 ];
 
 /// What matters of a successful response, or the `error_code`.
@@ -115,6 +117,11 @@ impl Operation {
         self.kind <= Kind::DeleteMode
     }
 
+    /// The version of the first subject to which the registered schema refers. In the other formats, their names would collide.
+    pub(super) fn reference(&self) -> Option<u64> {
+        self.version.filter(|_| (self.kind, self.subject, self.format()) == (Kind::Register, 1, Format::Json))
+    }
+
     pub(super) fn format(&self) -> Format {
         Format::ALL[self.context as usize % Format::ALL.len()]
     }
@@ -138,7 +145,14 @@ impl Operation {
         let body = match self.kind {
             Kind::SetLevel => json!({"compatibility": self.level}).to_string(),
             Kind::SetMode => json!({"mode": self.mode}).to_string(),
-            _ if method == Method::POST => self.format().body(self.schema).to_string(),
+            _ if method == Method::POST => {
+                let mut body = self.format().body(self.schema);
+                if let Some(version) = self.reference() {
+                    body["references"] =
+                        json!([{"name": "other.json", "subject": self.name(Some(0)), "version": version}]);
+                }
+                body.to_string()
+            }
             _ => String::new(),
         };
         (method.clone(), format!("{path}={}&{PARAMETER}{}-{}", self.flag, self.context, self.seed), body)
@@ -171,7 +185,8 @@ impl Operation {
             | Kind::Subjects
             | Kind::Versions
             | Kind::IdSubjects
-            | Kind::IdVersions => body,
+            | Kind::IdVersions
+            | Kind::Referrers => body,
         })
     }
 }

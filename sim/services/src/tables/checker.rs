@@ -146,6 +146,16 @@ impl TablesChecker {
     }
 }
 
+/// Consumers learn from `source.snapshot` where the snapshot of a table begins and ends.
+fn wrong_mark(events: &[Value], ends_complete: bool) -> Option<&Value> {
+    let mark = |event: &Value| event["source"]["snapshot"].as_str().unwrap_or_default().to_owned();
+    let mut reads = events.iter().filter(|event| event["op"] == "r");
+
+    let mut edges = reads.next().into_iter().chain(reads.next_back()).filter(|_| ends_complete);
+    let unmarked = edges.find(|event| !mark(event).starts_with("first") && !mark(event).starts_with("last"));
+    unmarked.or_else(|| events.iter().find(|event| (event["op"] == "r") == (mark(event) == "false")))
+}
+
 fn parse(bytes: Option<&Bytes>) -> Value {
     bytes.map_or(Value::Null, |bytes| serde_json::from_slice(bytes).expect("the converter writes JSON"))
 }
@@ -204,8 +214,25 @@ impl Checker for TablesChecker {
 
         let mut events: BTreeMap<i32, Vec<Value>> = BTreeMap::new();
         for (index, topic) in TABLES.map(topic).iter().enumerate() {
-            for record in committed_records(stage, DEFAULT_CLUSTER, topic).expect("the run has waited for it")
-            {
+            let records =
+                committed_records(stage, DEFAULT_CLUSTER, topic).expect("the run has waited for it");
+            let values: Vec<Value> =
+                records.iter().flat_map(|record| &record.value).map(|value| parse(Some(value))).collect();
+            // The last attempt of a snapshot has the last read event, unless a zombie writes or the table is empty.
+            let is_never_empty = versions.iter().any(|(id, versions)| {
+                schema.index(*id) == index
+                    && versions[0].value < Some(0)
+                    && versions.iter().all(|version| version.value.is_some())
+            });
+            if let Some(event) = wrong_mark(&values, self.is_exactly_once && is_never_empty) {
+                return stage.violate(
+                    CHANGE,
+                    topic,
+                    format!("source.snapshot is wrong in the event {event}"),
+                );
+            }
+
+            for record in records {
                 let id = parse(record.key.as_ref())["id"].as_i64().expect("a key has an id") as i32;
                 if schema.index(id) != index || !versions.contains_key(&id) {
                     return stage.violate(CHANGE, topic, format!("row {id} does not belong into this topic"));

@@ -1,17 +1,19 @@
 //! After the faults, the results must become right and stay so. Then the first query is dropped, which must remove only its topics.
 
-use klamm_service::{DEFAULT_CLUSTER, Str};
+use klamm_service::{DEFAULT_CLUSTER, Direction, KeyRange, MemoryStore, Metrics, Store, Str};
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, Time, committed_records};
 
 use super::generate::Query;
-use super::{Agenda, DROPS_BY_PREFIX};
+use super::input::MALFORMED;
+use super::reader::Readings;
+use super::{Agenda, DROPS_BY_PREFIX, NAMES};
 use crate::servers::{self, Health};
 use crate::shared::Shared;
 
 pub(super) const BATCH: CheckCode =
     CheckCode::new("BATCH", "the result of a query differs from a batch evaluation");
 pub(super) const UNRELATED: CheckCode =
-    CheckCode::new("UNRELATED", "a statement has deleted a topic that belongs to something else");
+    CheckCode::new("UNRELATED", "a DROP has deleted a topic of something else, or has left its own state");
 
 /// How often the logs are read.
 const LOOK_MS: u64 = 250;
@@ -23,6 +25,7 @@ const QUIET_MS: u64 = 2_000;
 pub(super) struct QueriesChecker {
     queries: [Query; 2],
     agenda: Shared<Agenda>,
+    readings: Shared<Readings>,
     health: Health,
     /// The topics before the first query was dropped.
     topics: Option<Vec<Str>>,
@@ -32,9 +35,9 @@ pub(super) struct QueriesChecker {
 }
 
 impl QueriesChecker {
-    pub(super) fn new(queries: [Query; 2], agenda: Shared<Agenda>) -> Self {
+    pub(super) fn new(queries: [Query; 2], agenda: Shared<Agenda>, readings: Shared<Readings>) -> Self {
         let (health, topics, look_at, awaited) = Default::default();
-        Self { queries, agenda, health, topics, look_at, awaited }
+        Self { queries, agenda, readings, health, topics, look_at, awaited }
     }
 
     fn look(&self, stage: &mut Stage) -> Option<String> {
@@ -44,13 +47,31 @@ impl QueriesChecker {
         let running = &self.queries[usize::from(self.topics.is_some())..];
         self.look_at_topics(stage)
             .or_else(|| running.iter().find_map(|query| self.look_at_result(stage, query)))
+            .or_else(|| self.look_at_readings(stage))
+    }
+
+    fn look_at_readings(&self, stage: &mut Stage) -> Option<String> {
+        let readings = self.readings.lock();
+        if let Some(difference) = &readings.wrong {
+            stage.violate(BATCH, "push query", difference);
+        }
+
+        let (sql, (_, difference)) = readings.awaited.first_key_value()?;
+        if let Some(difference) =
+            difference.as_ref().filter(|_| stage.now() >= stage.faults_end().after_ms(SETTLE_MS))
+        {
+            stage.violate(BATCH, "pull query", difference);
+        }
+        Some(format!("no server has returned the result of {sql}"))
     }
 
     fn look_at_result(&self, stage: &mut Stage, query: &Query) -> Option<String> {
         let Some(records) = committed_records(stage, DEFAULT_CLUSTER, query.name) else {
             return Some(format!("{} has no complete replica", query.name));
         };
-        let difference = query.difference(records.into_iter().map(servers::from_log).collect())?;
+        let difference = query
+            .difference(records.into_iter().map(servers::from_log).collect())
+            .or_else(|| unreported(stage, query))?;
         if stage.now() >= stage.faults_end().after_ms(SETTLE_MS) {
             stage.violate(BATCH, query.name, self.health.explain(&difference));
         }
@@ -58,10 +79,8 @@ impl QueriesChecker {
     }
 
     fn look_at_topics(&self, stage: &mut Stage) -> Option<String> {
-        let [dropped, kept] = self.queries.each_ref().map(|query| query.name);
-        let is_internal = |topic: &str, query: &str| topic.contains(&format!("AS_{query}_"));
-        let is_dropped =
-            |topic: &&Str| ***topic == *dropped || is_internal(topic, dropped) && !is_internal(topic, kept);
+        let dropped = self.queries[0].name;
+        let is_dropped = |topic: &&Str| ***topic == *dropped || owner(topic) == Some(dropped);
 
         let (before, now) = (self.topics.as_ref()?, topics(stage));
         if let Some(topic) = before.iter().find(|topic| !is_dropped(topic) && !now.contains(topic)) {
@@ -71,6 +90,24 @@ impl QueriesChecker {
             .find(is_dropped)
             .map(|topic| format!("the topic {topic} is left after {dropped} was dropped"))
     }
+}
+
+/// The query whose id is a part of this name.
+fn owner(name: &str) -> Option<&'static str> {
+    NAMES.into_iter().rfind(|query| name.contains(&format!("AS_{query}_")))
+}
+
+/// Each query reads the topic `lefts`, and must report each of its malformed records once.
+fn unreported(stage: &Stage, query: &Query) -> Option<String> {
+    let log = topics(stage).into_iter().find(|topic| topic.ends_with("processing_log"));
+    let records = log.and_then(|topic| committed_records(stage, DEFAULT_CLUSTER, &topic)).unwrap_or_default();
+
+    let entries = records.iter().flat_map(|record| &record.value).map(|value| String::from_utf8_lossy(value));
+    let count = entries
+        .filter(|entry| owner(entry) == Some(query.name) && entry.contains(r#""topic":"lefts""#))
+        .count();
+    (count != MALFORMED)
+        .then(|| format!("the processing log has {count} entries for {MALFORMED} malformed records"))
 }
 
 fn topics(stage: &Stage) -> Vec<Str> {
@@ -107,6 +144,20 @@ impl Checker for QueriesChecker {
             (self.topics, self.awaited.1) = (Some(topics(stage)), now);
         }
         Some(self.health.explain(&self.awaited.0))
+    }
+
+    fn inspect(&mut self, stage: &mut Stage, origin: &Origin, metrics: &Metrics, store: &MemoryStore) {
+        let entries = store.range(&KeyRange::all(), Direction::Forward, usize::MAX).expect("it is in memory");
+        let has_state = entries.iter().any(|(key, _)| owner(&String::from_utf8_lossy(key)) == Some(NAMES[0]));
+        // Otherwise the server has not read the statement yet, or is still stopping the query.
+        let has_ended = metrics.to_string().lines().all(|line| owner(line) != Some(NAMES[0]));
+        if has_state && has_ended {
+            stage.violate(
+                UNRELATED,
+                origin,
+                format!("it keeps the state of {} after that was dropped", NAMES[0]),
+            );
+        }
     }
 
     fn check(&mut self, stage: &mut Stage) {

@@ -69,12 +69,29 @@ impl Query {
             records = latest.into_values().collect();
         }
 
-        let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
-        for value in records.iter().flat_map(|record| &record.value) {
+        self.compare(records.iter().flat_map(|record| &record.value).map(|value| {
             let columns: serde_json::Map<String, Value> =
                 serde_json::from_slice(value).expect("a value is an object");
-            counts.entry(columns.into_values().collect::<Value>().to_string()).or_default().0 += 1;
-        }
+            columns.into_values().collect()
+        }))
+    }
+
+    /// The statements that return the result, once all input is processed.
+    pub(super) fn readers(&self) -> impl Iterator<Item = String> {
+        let has_end = !self.is_table && !self.expected.is_empty();
+        let push = has_end.then(|| format!("{} EMIT CHANGES LIMIT {};", self.select, self.expected.len()));
+        push.into_iter().chain([format!("SELECT * FROM {};", self.name)])
+    }
+
+    /// How their rows differ from the expected result. The key and the window precede the value columns.
+    pub(super) fn difference_of_rows(&self, rows: &[&Vec<Value>]) -> Option<String> {
+        let width = self.expected.first().and_then(Value::as_array).map_or(usize::MAX, Vec::len);
+        self.compare(rows.iter().map(|row| row[row.len().saturating_sub(width)..].into()))
+    }
+
+    fn compare(&self, rows: impl Iterator<Item = Value>) -> Option<String> {
+        let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+        rows.for_each(|row| counts.entry(row.to_string()).or_default().0 += 1);
         self.expected.iter().for_each(|row| counts.entry(row.to_string()).or_default().1 += 1);
 
         let (row, (actual, expected)) = counts.iter().find(|(_, (actual, expected))| actual != expected)?;

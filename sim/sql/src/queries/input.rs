@@ -10,6 +10,8 @@ use serde_json::json;
 use super::expression::{Row, WORDS};
 
 pub(super) const TOPICS: [&str; 2] = ["lefts", "rights"];
+/// The records of each topic whose value is not JSON.
+pub(super) const MALFORMED: usize = 2;
 const KEYS: u64 = 7;
 
 /// Declares the streams `lefts` and `rights`, and the tables `latest_lefts` and `latest_rights`.
@@ -54,14 +56,24 @@ impl Input {
     }
 
     pub(super) fn records(&self) -> impl Iterator<Item = BytesRecord> {
-        self.0.iter().map(|&Event { key, time, row, is_tombstone }| {
+        let records = self.0.iter().map(|&Event { key, time, row, is_tombstone }| {
             let value = json!({"id": row.id, "amount": row.amount, "word": row.word}).to_string();
             BytesRecord::new(
                 Some((key as i32).to_be_bytes().to_vec().into()),
                 (!is_tombstone).then(|| value.into()),
                 time,
             )
-        })
+        });
+
+        // Queries skip these, and report them in the processing log.
+        let mut records: Vec<BytesRecord> = records.collect();
+        for part in (1..=MALFORMED).rev() {
+            let at = self.0.len() * part / (MALFORMED + 1);
+            let malformed =
+                records.get(at).map(|record| BytesRecord { value: Some("{".into()), ..record.clone() });
+            records.splice(at..at, malformed);
+        }
+        records.into_iter()
     }
 
     pub(super) fn stream(&self) -> Vec<Event> {

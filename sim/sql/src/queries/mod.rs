@@ -5,6 +5,7 @@ mod checker;
 mod expression;
 mod generate;
 mod input;
+mod reader;
 
 use std::collections::VecDeque;
 
@@ -21,6 +22,7 @@ use crate::shared::Shared;
 use checker::{BATCH, QueriesChecker, UNRELATED};
 use generate::{KINDS, Query};
 use input::{Input, TOPICS, declarations};
+use reader::{Reader, Readings};
 
 /// The first query is dropped in the end. The ids and the internal topics of the second begin like its own.
 const NAMES: [&str; 2] = ["Q", "Q_1"];
@@ -89,13 +91,17 @@ impl Workload for Queries {
         }
         processes
             .push(Clients { servers: SERVERS, history: agenda.clone() }.process("deployer", 400, Deployer));
-        host(stage, processes, QueriesChecker::new(queries, agenda))
+
+        let readings = Shared::<Readings>::default();
+        *readings.lock() = Readings::new(&queries);
+        processes
+            .push(Clients { servers: SERVERS, history: readings.clone() }.process("reader", 1_500, Reader));
+        host(stage, processes, QueriesChecker::new(queries, agenda, readings))
     }
 }
 
 fn draw_config(stage: &mut Stage) -> klamm_sql_server::Config {
     let mut config = servers::draw_config(stage);
-    config.processing_log.creates_topic = false;
 
     let guarantee = if stage.has_bug(REPEATS_ROWS.name) { "at_least_once" } else { "exactly_once_v2" };
     let random = &mut stage.draw().random;

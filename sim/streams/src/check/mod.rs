@@ -8,6 +8,7 @@ mod expect;
 mod history;
 mod logs;
 mod members;
+mod queries;
 mod replay;
 mod stores;
 mod zombies;
@@ -26,6 +27,7 @@ use klamm_wire::messages::Request;
 pub use expect::Expect;
 pub(crate) use expect::{Comparison, no_item_is_lost};
 pub use logs::committed_offsets;
+pub(crate) use queries::Querier;
 pub(crate) use stores::StateCopy;
 pub use zombies::Zombies;
 
@@ -46,7 +48,7 @@ const OWNER: CheckCode =
     CheckCode::new("OWNER", "a task is active on two members that both have a valid session");
 const ERROR: CheckCode =
     CheckCode::new("ERROR", "an instance has stopped with an error that no fault explains");
-pub(crate) const CHECKS: &[CheckCode] = &[REPLAY, RESULT, STORE, OWNER, ERROR];
+pub(crate) const CHECKS: &[CheckCode] = &[REPLAY, RESULT, STORE, OWNER, ERROR, queries::QUERY];
 
 /// How often the logs are read while the application finishes.
 const LOOK_MS: u64 = 200;
@@ -76,6 +78,7 @@ pub(crate) struct StreamsChecker {
     members: Members,
     zombies: Zombies,
     logs: Logs,
+    querier: Option<Querier>,
     /// When to look again, and what was unfinished at the last look.
     next_look: (Time, String),
     differs_since: Option<Time>,
@@ -133,6 +136,7 @@ impl StreamsChecker {
         config: ThreadConfig,
         board: Board,
         global_sources: BTreeSet<Str>,
+        querier: Option<Querier>,
     ) -> Self {
         Self {
             application: application.clone(),
@@ -143,6 +147,7 @@ impl StreamsChecker {
             members: Members::default(),
             zombies: Zombies::default(),
             logs: Logs::default(),
+            querier,
             next_look: Default::default(),
             differs_since: None,
             last_warning: None,
@@ -161,6 +166,9 @@ impl StreamsChecker {
 
     /// The error says what is unfinished.
     fn look(&mut self, stage: &mut Stage) -> Result<(), String> {
+        if let Some(querier) = self.querier.as_ref().filter(|querier| querier.is_settled()) {
+            return querier.judge(stage);
+        }
         for topic in self.topics(stage) {
             self.logs.read_topic(stage, &topic)?;
         }
@@ -170,11 +178,25 @@ impl StreamsChecker {
         if let Some((_, task)) = self.tasks().find(|(_, task)| !has_reported(task)) {
             return Err(format!("the owner of task {task} has not reported its stores"));
         }
-        let Err((code, Problem { object, sentence })) = self.judge(stage, &copies) else { return Ok(()) };
+        let Err((code, Problem { object, sentence })) = self.judge(stage, &copies) else {
+            return self.begin_queries(stage, &copies);
+        };
         if stage.now() >= self.differs_since.get_or_insert(stage.now()).after_ms(SETTLE_MS) {
             stage.violate(code, &object, sentence.clone());
         }
         Err(format!("{object}: {sentence}"))
+    }
+
+    fn begin_queries(&self, stage: &mut Stage, copies: &[StateCopy]) -> Result<(), String> {
+        let Some(querier) = &self.querier else { return Ok(()) };
+        // A store that differs from its changelog because of a zombie changes when its task moves.
+        let is_final = |copy: &&StateCopy| {
+            self.tasks().any(|(subtopology, task)| {
+                task == copy.task && stores::check(subtopology, copy, &self.logs).is_ok()
+            })
+        };
+        querier.settle(&self.plan, copies.iter().filter(|copy| copy.is_active).filter(is_final));
+        querier.judge(stage)
     }
 
     fn tasks(&self) -> impl Iterator<Item = (&Arc<Subtopology>, TaskId)> {

@@ -18,7 +18,7 @@ pub(crate) struct StateCopy {
     pub(super) task: TaskId,
     pub(super) is_active: bool,
     process: Str,
-    rows: Vec<Row>,
+    pub(super) rows: Vec<Row>,
 }
 
 impl StateCopy {
@@ -33,12 +33,12 @@ impl StateCopy {
 
 /// An entry of a store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Row {
-    store: Str,
-    key: Blob,
-    window: Option<(i64, i64)>,
-    value: Blob,
-    timestamp: i64,
+pub(super) struct Row {
+    pub(super) store: Str,
+    pub(super) key: Blob,
+    pub(super) window: Option<(i64, i64)>,
+    pub(super) value: Blob,
+    pub(super) timestamp: i64,
 }
 
 impl fmt::Display for Row {

@@ -29,6 +29,9 @@ pub enum Flaw {
     /// A standby advances its offset without applying the last record of a fetch.
     #[doc(hidden)]
     StandbySkipsRecord,
+    /// An interactive query ignores the last key of its range.
+    #[doc(hidden)]
+    RangeUnbounded,
 }
 
 impl Flaw {
@@ -44,6 +47,7 @@ impl Flaw {
         Self::LossIgnored,
         Self::CheckpointAhead,
         Self::StandbySkipsRecord,
+        Self::RangeUnbounded,
     ];
 
     /// Whether injected bugs have an effect in this build.
@@ -63,6 +67,7 @@ impl Flaw {
             Self::CheckpointAhead => "checkpoint-ahead",
             Self::QueryReadsUncommitted => "query-reads-uncommitted",
             Self::StandbySkipsRecord => "standby-skips-record",
+            Self::RangeUnbounded => "range-unbounded",
         }
     }
 
@@ -82,6 +87,7 @@ impl Flaw {
             Self::CheckpointAhead => "the local checkpoint is ahead of the local state",
             Self::QueryReadsUncommitted => "a query reads the state of an open transaction",
             Self::StandbySkipsRecord => "a standby does not apply the last record of a fetch",
+            Self::RangeUnbounded => "an interactive query ignores the last key of its range",
         }
     }
 

@@ -11,6 +11,7 @@ use klamm_service::{Backoff, Cx, Event, Input, Metrics, Str, Timestamp, earliest
 use klamm_streams_core::{Plan, Task, Topology};
 
 use crate::config::ThreadConfig;
+use crate::flaw::Flaw;
 use crate::interrupt::{Interrupt, Result};
 use crate::local::{LocalState, TaskId};
 use crate::metrics::{Counters, Totals};
@@ -292,7 +293,8 @@ impl StreamThread {
         }
     }
 
-    fn address(&self, id: QueryId, query: Query) -> std::result::Result<Waiting, QueryError> {
+    fn address(&self, id: QueryId, mut query: Query) -> std::result::Result<Waiting, QueryError> {
+        query.to.take_if(|_| self.shared.config.has_flaw(Flaw::RangeUnbounded));
         if query.limit > Some(QUERY_LIMIT_MAX) {
             return Err(QueryError::Invalid(format!("the limit is at most {QUERY_LIMIT_MAX}")));
         }
