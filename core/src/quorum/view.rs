@@ -94,7 +94,19 @@ impl<'a> LogView<'a> {
             (-1, _) => self.end(snapshots),
             (epoch, offset) => Position { epoch, offset },
         };
-        if end.epoch == epoch && offset <= end.offset { Validity::Valid } else { Validity::Diverging(end) }
+        if end.epoch == epoch && offset <= end.offset {
+            return Validity::Valid;
+        }
+
+        if end.offset > self.log_start_offset || self.log_start_offset == 0 {
+            return Validity::Diverging(end);
+        }
+
+        // The log no longer shows where the epoch has ended, and its start offset may lie inside a batch of the follower.
+        match snapshots.epoch_before(self.log_start_offset).filter(|before| *before <= epoch) {
+            Some(epoch) => Validity::Diverging(Position { epoch, ..end }),
+            None => by_snapshot.unwrap_or(Validity::Diverging(end)),
+        }
     }
 
     /// Where a follower cuts its log that is told that the histories part at or below `leader`.
@@ -182,6 +194,12 @@ mod tests {
         assert_eq!(log.validate(&two, at(36, 5)), Diverging(at(35, 4)), "an epoch the leader has not");
         assert_eq!(log.validate(&two, at(36, 9)), Diverging(at(50, 7)), "an epoch above all");
         assert_eq!(log.validate(&two, at(12, 1)), Diverging(at(10, 1)), "an epoch below all");
+        assert_eq!(
+            log.validate(&two, at(12, 0)),
+            Snapshot(newest),
+            "it has ended below the log start offset"
+        );
+        assert_eq!(log.validate(&snapshots(&[(10, 0)]), at(12, 1)), Diverging(at(10, 0)));
         assert_eq!(log.validate(&two, at(10, 1)), Valid, "as the oldest snapshot ends");
         assert_eq!(log.validate(&two, at(10, 0)), Snapshot(newest));
         assert_eq!(log.validate(&two, at(9, 1)), Snapshot(newest));
