@@ -175,3 +175,22 @@ fn transactions_of_several_polls_process_every_record_once_across_rebalances() {
         assert_eq!((values.len(), distinct.len()), (220, 220), "{kind:?}");
     }
 }
+
+#[test]
+fn a_record_waits_for_a_partition_that_is_being_added() {
+    let broker = &mut broker(1);
+    let mut producer =
+        Link::new(ExtendedProducer::new(ProducerConfig::default(), Rng::new(1)).awaiting_partitions());
+    let topic = producer.machine.topic(&"t".into());
+    for (id, partition) in (0..).zip([0, 1, 0]) {
+        let mut record = BorrowedRecord::new(None, Some(b"value"));
+        record.partition = Some(partition);
+        producer.machine.append(broker.now, topic, RecordId(id), &record).unwrap();
+        pass(broker, &mut [&mut producer], 1_000);
+    }
+    assert_eq!(reports(&mut producer).len(), 1, "the third record does not overtake the second");
+
+    administer(broker, klamm_client::admin::AdminCall::CreatePartitions([("t".into(), 2)].into(), false));
+    pass(broker, &mut [&mut producer], 3_000);
+    assert_eq!(producer.machine.metrics().records_delivered, 3);
+}

@@ -189,6 +189,14 @@ impl ExtendedProducer {
         Self(Producer::new(config, rng))
     }
 
+    /// A record for a partition that the metadata lacks waits for up to `max_block_ms`, because the topic may just have grown.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaiting_partitions(mut self) -> Self {
+        self.0.awaits_partitions = true;
+        self
+    }
+
     /// The handle of a topic, for [`ExtendedProducer::append`]. It is the same on every call, and valid only for this
     /// producer.
     pub fn topic(&mut self, name: &Str) -> TopicHandle {
@@ -219,7 +227,7 @@ impl ExtendedProducer {
             return Err(SendError::RecordTooLarge);
         }
         producer.admit(size)?;
-        if !producer.routes.is_known(topic, &producer.cluster.metadata) {
+        if producer.must_wait(topic, record.partition) {
             let content = ProducerRecord {
                 topic: producer.routes.name(topic).clone(),
                 partition: record.partition,

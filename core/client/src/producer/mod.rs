@@ -249,6 +249,8 @@ pub struct Producer {
     routes: Routes,
     identity: Identity,
     waiting: SortedMap<Str, VecDeque<Waiting>>,
+    /// Whether a record for a partition that the metadata lacks waits too, instead of failing.
+    awaits_partitions: bool,
     partitions: Queues,
     /// Inputs since the last [`Producer::check`].
     unchecked: usize,
@@ -286,6 +288,7 @@ impl Producer {
             routes: Routes::default(),
             identity,
             waiting: SortedMap::new(),
+            awaits_partitions: false,
             partitions: Queues::default(),
             unchecked: 0,
             next_batch: 0,
@@ -347,7 +350,7 @@ impl Producer {
         let topic = self.routes.handle(&content.topic);
         let borrowed = BorrowedRecord::from(&content);
         let result = match self.admit(borrowed.size_upper_bound()) {
-            Ok(()) if self.routes.is_known(topic, &self.cluster.metadata) => {
+            Ok(()) if !self.must_wait(topic, content.partition) => {
                 self.place(now, topic, record, &borrowed, false)
             }
             Ok(()) => return self.wait_for_metadata(now, record, content, false),
@@ -392,16 +395,18 @@ impl Producer {
     /// Moves the records of a topic from waiting into batches, if the topic is known.
     fn assign_partitions(&mut self, now: Now, topic: &Str, fx: &mut Effects) {
         let handle = self.routes.handle(topic);
-        if !self.routes.is_known(handle, &self.cluster.metadata) {
-            return;
-        }
-        for waiting in self.waiting.remove(topic).unwrap_or_default() {
+        let mut queue = self.waiting.remove(topic).unwrap_or_default();
+        while let Some(waiting) = queue.pop_front_if(|first| !self.must_wait(handle, first.content.partition))
+        {
             let borrowed = BorrowedRecord::from(&waiting.content);
             self.buffered_bytes -= borrowed.size_upper_bound();
             if let Err(reason) = self.place(now, handle, waiting.record, &borrowed, waiting.reports_batch) {
                 self.lost.get_or_insert(reason);
                 waiting.fail(reason, fx);
             }
+        }
+        if !queue.is_empty() {
+            self.waiting.insert(topic.clone(), queue);
         }
     }
 

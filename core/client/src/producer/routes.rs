@@ -54,7 +54,7 @@ impl Routes {
     }
 
     /// Whether the partitions of the topic are known.
-    pub(super) fn is_known(&mut self, topic: TopicHandle, metadata: &Metadata) -> bool {
+    fn is_known(&mut self, topic: TopicHandle, metadata: &Metadata) -> bool {
         let route = &mut self.routes[topic.0];
         if route.partitions == 0
             && let Some(described) = metadata.usable_topic(&route.topic)
@@ -68,6 +68,18 @@ impl Routes {
 }
 
 impl Producer {
+    /// Whether a record waits for metadata, or behind another record of its topic that does.
+    ///
+    /// Kafka: `KafkaProducer.waitOnMetadata`.
+    pub(super) fn must_wait(&mut self, topic: TopicHandle, partition: Option<i32>) -> bool {
+        if !self.routes.is_known(topic, &self.cluster.metadata) {
+            return true;
+        }
+        let route = &self.routes.routes[topic.0];
+        self.awaits_partitions
+            && (partition >= Some(route.partitions) || self.waiting.contains_key(&route.topic))
+    }
+
     /// Puts a record of a known topic into a batch.
     pub(super) fn place(
         &mut self,

@@ -34,6 +34,9 @@ pub use types::{
 };
 
 const API: ApiKey = ApiKey::StreamsGroupHeartbeat;
+/// A coordinator that loads a group counts its endpoint epoch from zero again, so an equal epoch does not prove equal endpoints.
+/// A member with an endpoint asks for all of them after this many heartbeats.
+const ENDPOINT_REFRESH_BEATS: u32 = 6;
 
 type Effects = Vec<ClientEffect<StreamsOutcome>>;
 
@@ -63,6 +66,7 @@ pub struct StreamsMember {
     statuses: Vec<(StatusCode, Str)>,
     endpoints: Vec<EndpointPartitions>,
     endpoint_epoch: i32,
+    beats_since_refresh: u32,
     task_offsets: BTreeMap<TaskId, (Offset, Offset)>,
     task_offset_interval_ms: i32,
     task_offsets_at: Timestamp,
@@ -87,6 +91,7 @@ impl StreamsMember {
             statuses: Vec::new(),
             endpoints: Vec::new(),
             endpoint_epoch: -1,
+            beats_since_refresh: 0,
             task_offsets: BTreeMap::new(),
             task_offset_interval_ms: 0,
             task_offsets_at: Timestamp::default(),
@@ -166,7 +171,9 @@ impl StreamsMember {
 
     fn on_accepted(&mut self, response: StreamsGroupHeartbeatResponse, fx: &mut Effects) {
         self.task_offset_interval_ms = response.task_offset_interval_ms;
-        self.endpoint_epoch = response.endpoint_information_epoch;
+        self.beats_since_refresh = (self.beats_since_refresh + 1) % ENDPOINT_REFRESH_BEATS;
+        let is_due = self.beats_since_refresh == 0 && self.config.endpoint.is_some();
+        self.endpoint_epoch = if is_due { -1 } else { response.endpoint_information_epoch };
         if let Some(statuses) = response.status {
             let statuses =
                 statuses.into_iter().map(|it| (StatusCode::from_wire(it.status_code), it.status_detail));

@@ -228,7 +228,7 @@ impl Endpoint {
     ) -> Result<Client<ExtendedProducer>, Error> {
         let mut config = ProducerConfig { cluster: self.cluster_config(cx, client_id)?, ..defaults };
         configure_producer(&self.properties, &mut config)?;
-        Ok(self.open(cx, |rng| ExtendedProducer::new(config, rng)))
+        Ok(self.open(cx, |rng| ExtendedProducer::new(config, rng).awaiting_partitions()))
     }
 
     /// The consumer of a sink task, which has `revocation_ms` to confirm a revocation.

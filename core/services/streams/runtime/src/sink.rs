@@ -55,7 +55,7 @@ impl Sink {
                 buffer_memory: usize::MAX / 2,
                 ..template.clone()
             };
-            ExtendedProducer::new(config, rng)
+            ExtendedProducer::new(config, rng).awaiting_partitions()
         })?;
         if is_transactional {
             producer.command(cx, ProducerCommand::InitTransactions.into());

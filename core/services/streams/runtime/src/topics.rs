@@ -169,6 +169,7 @@ impl Topics {
     fn on_reply<C>(&mut self, cx: &mut Cx<'_, C>, config: &ThreadConfig, result: Reply) -> Result {
         let now = cx.now.monotonic;
         (self.described_at, self.describe_at) = (now, Some(now.after_ms(RETRY_MS)));
+        let has_failed = result.is_err();
         match result {
             Ok(AdminReply::Topics(topics)) => {
                 self.learn(&topics);
@@ -190,7 +191,8 @@ impl Topics {
                 cx.observe(Event::warn("cannot describe the topics").with("reason", error.to_string()))
             }
         }
-        if self.is_checked {
+        // Also a thread without tasks needs the internal topics, to find the owners for its queries.
+        if self.is_checked && !has_failed && self.counts.len() == self.wanted.len() {
             self.describe_at = Some(now.after_ms(self.max_age_ms.max(RETRY_MS)));
         }
         Ok(())
