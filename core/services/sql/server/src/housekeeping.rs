@@ -129,13 +129,7 @@ fn prepare(io: &mut Io<'_, '_>) -> Step {
 fn open(io: &mut Io<'_, '_>) -> Step {
     let config = io.node.config.clone();
     if let Some(name) = config.processing_topic() {
-        // The brokers may not all know a topic that has just been created.
-        io.topic(&name).map_err(|stop| match stop {
-            Stop::Failed(error) if error.code == Code::STATEMENT && config.processing_log.creates_topic => {
-                Code::NOT_READY.because(error.message).into()
-            }
-            stop => stop,
-        })?;
+        if config.processing_log.creates_topic { io.created_topic(&name) } else { io.topic(&name) }?;
     }
 
     io.node.log.open(io.cx, &config);

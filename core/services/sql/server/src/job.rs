@@ -223,6 +223,17 @@ impl Io<'_, '_> {
         }
     }
 
+    /// A topic that has just been created. A broker that does not know it lags behind, which is no reason to undo anything.
+    pub(crate) fn created_topic(&mut self, name: &str) -> Step<Topic> {
+        match self.expected_topics(&[name].into())?.get(name) {
+            Some(topic) => Ok(*topic),
+            None => fail(
+                Code::NOT_READY,
+                format_args!("a broker does not know the new topic {name} yet; try again"),
+            ),
+        }
+    }
+
     /// Fails unless the caller's ACLs allow the operation on the topic.
     pub(crate) fn authorize(&mut self, operation: Operation, name: &str) -> Step {
         let cache_ms = self.node.config.authorization_cache_ms.into();

@@ -1,6 +1,7 @@
 //! Writes an entry, and waits until it has been read back.
 
-use klamm_client::producer::ProducerRecord;
+use klamm_client::producer::{ProducerRecord, SendError};
+use klamm_wire::ErrorCode;
 
 use super::{Awaited, Change, Done, Entry};
 use crate::error::{Code, Step, Stop, fail};
@@ -51,8 +52,10 @@ impl Append {
         // A record that may be written is waited for until the deadline.
         while let Some((number, result)) = io.waits.records.pop_front() {
             if let (true, Err((reason, false))) = (number == self.number, result) {
+                let is_transient = matches!(reason, SendError::TimedOut(_) | SendError::BufferFull)
+                    || matches!(reason, SendError::NoMetadata(code) if code != ErrorCode::TOPIC_AUTHORIZATION_FAILED);
                 return fail(
-                    Code::SERVER,
+                    if is_transient { Code::NOT_READY } else { Code::SERVER },
                     format_args!("cannot write the statement to the command topic: {reason}"),
                 );
             }

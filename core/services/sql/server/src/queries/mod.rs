@@ -70,7 +70,7 @@ impl Queries {
             .values_mut()
             .filter(|runner| !live.contains(&runner.group))
             .for_each(|runner| runner.end(cx));
-        if before.is_none() && cx.instance.task == 0 {
+        if before.is_none() && (cx.instance.task == 0 || config.thread.shared_store.is_none()) {
             let used: Vec<_> = live.iter().map(|group| wipe::persistent_prefix(group)).collect();
             self.wipes.add_unused(cx.store, &used)?;
         }

@@ -114,7 +114,7 @@ impl Execution {
     fn create(&self, io: &mut Io<'_, '_>, topic: NewTopic) -> Step {
         let name = topic.name.clone();
         let is_own = create_topic(io, topic)?;
-        let rest = io.topic(&name).and_then(|_| self.authorize(io, |topic| topic == &*name));
+        let rest = io.created_topic(&name).and_then(|_| self.authorize(io, |topic| topic == &*name));
         let result = settled(rest.and_then(|()| register_schemas(io, &self.prepared)))?;
         // With another version of the catalogue, a command of another server may be using the topic.
         let is_unused = !io.node.log.state.catalog.sources().any(|source| source.topic == *name);
@@ -144,6 +144,11 @@ impl Execution {
             deleted => settled(deleted)?,
         };
         let partial = |error: Error| {
+            // The client may have left, and repeating the statement deletes nothing.
+            if let Some(topic) = &self.prepared.delete_topic {
+                let event = Event::warn("the topic of a dropped source may be left").with("topic", &**topic);
+                io.cx.observe(event.with("reason", error.message.clone()));
+            }
             error.code.because(format_args!("the statement has taken effect, but {}", error.message))
         };
         Ok(deleted.map_err(partial)?)
