@@ -37,7 +37,7 @@ pub trait Checker: 'static {
     #[doc(hidden)]
     fn inspect(&mut self, _stage: &mut Stage, _origin: &Origin, _metrics: &Metrics, _store: &MemoryStore) {}
 
-    /// In built-in workloads, called for what a process does after [`Checker::check`].
+    /// In built-in workloads, called instead of [`Checker::observe`] during the final shutdown.
     #[doc(hidden)]
     fn observe_shutdown(&mut self, _stage: &mut Stage, _origin: &Origin, _observation: Observation<'_>) {}
 }

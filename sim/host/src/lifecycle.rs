@@ -9,7 +9,7 @@ use klamm_sim::workload::Stage;
 
 use crate::checker::{Ending, Observation};
 use crate::process::url;
-use crate::shutdown::{self, SHUTDOWN};
+use crate::shutdown;
 use crate::state::{Delivery, Host, Phase, Running, Shutdown, Side, TaskRef, TaskState, Timer};
 
 /// How long a graceful shutdown may take.
@@ -95,13 +95,6 @@ impl Host {
             let is_serving = state.exchanges.values().any(|(_, side)| *side == Side::Server);
             if !is_serving || stage.now() >= shutdown.stop_at {
                 state.has_got_stop = true;
-                if is_serving && self.phase == Phase::ShuttingDown {
-                    stage.violate(
-                        SHUTDOWN,
-                        &self.slots[process].origin,
-                        "it has not ended its requests in time",
-                    );
-                }
                 self.input(stage, at, Input::Stop);
             }
         }

@@ -239,16 +239,16 @@ impl Host {
     pub(crate) fn observe(&mut self, stage: &mut Stage, process: usize, observation: Observation<'_>) {
         let (checker, origin) = (&mut self.checker, &self.slots[process].origin);
         asserting(stage, "checker", |stage| match self.phase {
-            Phase::Working => checker.observe(stage, origin, observation),
-            _ => checker.observe_shutdown(stage, origin, observation),
+            Phase::Working | Phase::Checked => checker.observe(stage, origin, observation),
+            Phase::ShuttingDown => checker.observe_shutdown(stage, origin, observation),
         });
     }
 
     pub(crate) fn observe_task(&mut self, stage: &mut Stage, at: TaskRef, observation: Observation<'_>) {
         let (checker, origin) = (&mut self.checker, &self.slots[at.process].origin);
         asserting(stage, "checker", |stage| match self.phase {
-            Phase::Working => checker.observe_task(stage, origin, at.task, observation),
-            _ => checker.observe_shutdown(stage, origin, observation),
+            Phase::Working | Phase::Checked => checker.observe_task(stage, origin, at.task, observation),
+            Phase::ShuttingDown => checker.observe_shutdown(stage, origin, observation),
         });
     }
 }

@@ -45,6 +45,8 @@ waivers! {
         "The changes after the committed offset are not captured if the replication slot is dropped.";
     ZOMBIE_WRITE "zombie-write"
         "Without transactions, a task that has been replaced can write an old value after its successor has started.";
+    INCOMPLETE_DROP "incomplete-drop"
+        "`DROP … DELETE TOPIC` leaves the topic if Kafka does not respond in time, and says so in its response and in the log.";
     MIRRORED_DUPLICATES "mirrored-duplicates"
         "A translated offset before `n` duplicates makes a consumer read up to `2n` records again.";
     PLACED_DURING_REMOVAL "placed-during-removal"

@@ -137,7 +137,8 @@ impl OperatorChecker {
         let node = &stage.machines(0)[machine(stage, id)];
         let Some(image) = stage.newest_image(0) else { return };
         let mut wrong = None;
-        if is_planned && node.is_running() && !self.restarting.contains(&id) {
+        let is_running = node.is_running() && !self.kubelet.has_stopped(machine(stage, id));
+        if is_planned && is_running && !self.restarting.contains(&id) {
             let is_removed = phase(store, id).is_some_and(|phase| phase == "Removed");
             let is_new = |topic: &str, index: i32| {
                 let before = self.leaving.get(&id).zip(image.topic(topic));

@@ -91,6 +91,11 @@ impl Kubelet {
         }
     }
 
+    /// Whether the machine is down or shutting down, for example because its first Pod cannot start.
+    pub(crate) fn has_stopped(&self, machine: usize) -> bool {
+        self.stopped.contains_key(&machine)
+    }
+
     /// Starts the removed nodes again, for the final audit.
     pub(crate) fn release(&mut self, stage: &mut Stage) {
         std::mem::take(&mut self.stopped).into_keys().for_each(|machine| stage.start_node(0, machine));

@@ -94,6 +94,17 @@ impl ConnectChecker {
                 self.instances.entry(field(event, "instance")).or_insert(instance).heard = stage.now();
             }
             STOPS => self.instances.get_mut(&field(event, "instance")).expect("it has started").worker = None,
+            // Such a task is dropped, which closes its connections.
+            "abandoned a run that did not end in time" | "a run failed while stopping" => {
+                let name = format!(
+                    "{}-{}",
+                    event.text("connector").unwrap_or_default(),
+                    event.integer("task").unwrap_or(-1)
+                );
+                for instance in self.instances.values_mut().filter(|instance| instance.task.0 == name) {
+                    instance.worker.take_if(|worker| worker == origin);
+                }
+            }
             FINISHED => _ = self.finished.entry(field(event, "stream")).or_insert(stage.now()),
             COMPARED => self.difference = event.text("difference").map(str::to_owned),
             _ => {}

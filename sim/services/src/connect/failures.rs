@@ -26,6 +26,7 @@ pub(crate) struct Failures {
     refusals: BTreeMap<Origin, Vec<(Option<Str>, ErrorCode)>>,
     /// The number of elections of transaction coordinators when each worker started.
     elections: BTreeMap<Origin, LeaderEpoch>,
+    starts: BTreeMap<Origin, Time>,
     last_failed_call: Option<Time>,
     disturbances: u64,
 }
@@ -33,7 +34,10 @@ pub(crate) struct Failures {
 impl Failures {
     pub(crate) fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         match observation {
-            Observation::Started => _ = self.elections.insert(origin.clone(), elections(stage)),
+            Observation::Started => {
+                self.elections.insert(origin.clone(), elections(stage));
+                self.starts.insert(origin.clone(), stage.now());
+            }
             Observation::Response { request, response, .. } => {
                 let has_cause =
                     |code| code != ErrorCode::INVALID_TXN_STATE || self.elections[origin] < elections(stage);
@@ -44,7 +48,9 @@ impl Failures {
             Observation::CallFailed(_) => self.last_failed_call = Some(stage.now()),
             // A standalone worker does not start with a connector that it cannot validate.
             Observation::Ended(Ending::Halted(Halt::Failed(reason)))
-                if reason.contains("configuration is invalid") && self.waives_validation(stage) => {}
+                if reason.contains("configuration is invalid")
+                    && stage
+                        .waives(&FAILED_VALIDATION, self.last_failed_call >= Some(self.starts[origin])) => {}
             Observation::Ended(Ending::Halted(Halt::Failed(reason))) => {
                 stage.violate(ERROR, origin, &**reason)
             }

@@ -57,6 +57,8 @@ impl Workload for Connectors {
         // Only exactly-once fences a deposed leader and the tasks of a stopped connector.
         let mut properties = workers::properties(stage.draw(), true);
         properties.extend(config([
+            // Offsets cannot be read while the abandoned task of a deleted connector has an open transaction.
+            ("producer.transaction.timeout.ms", "15000"),
             ("klamm.auto.restart.enable", "true"),
             ("klamm.auto.restart.backoff.max.ms", "1000"),
         ]));

@@ -2,16 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, MemoryStore, Metrics, Str};
+use klamm_service::{Body, DEFAULT_CLUSTER, Event, HttpEffect, MemoryStore, Metrics, Str};
 use klamm_sim_host::routes::Routes;
-use klamm_sim_host::shutdown::METRIC;
+use klamm_sim_host::shutdown::{METRIC, SHUTDOWN};
 use klamm_sim_host::waivers::{LATE_REQUEST, LOST_POLL, STALE_READ, UNKNOWN_OFFSET};
-use klamm_sim_host::{Checker, Observation, Origin, Stage, committed_records};
+use klamm_sim_host::{Checker, Observation, Origin, Stage, Time, committed_records};
 use klamm_wire::messages::{OffsetCommitRequest, Request, Response};
 
 use super::causes::Causes;
 use super::{COMMIT, NAME, READERS, RECORD, SKIP, TOPIC};
 use crate::support::{event, field};
+
+/// A shutdown ends the waiting polls within this time.
+const DRAIN_MS: u64 = 2_000;
 
 /// The commits of one group for one partition. A reader's offsets never decrease.
 #[derive(Debug, Default)]
@@ -40,6 +43,7 @@ pub(super) struct RestChecker {
     acknowledged: usize,
     /// The written records according to the metrics of all proxies; `None` if one has restarted.
     counted: Option<usize>,
+    shutdown_at: Option<Time>,
 }
 
 impl RestChecker {
@@ -55,6 +59,7 @@ impl RestChecker {
             ended,
             acknowledged: 0,
             counted: Some(0),
+            shutdown_at: None,
         }
     }
 
@@ -140,6 +145,15 @@ impl Checker for RestChecker {
     fn observe(&mut self, _: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         if matches!(observation, Observation::Ended(_)) && origin.process.starts_with("proxy") {
             self.counted = None;
+        }
+    }
+
+    fn observe_shutdown(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        let is_late = self.shutdown_at.get_or_insert(stage.now()).after_ms(DRAIN_MS) < stage.now();
+        if is_late
+            && matches!(observation, Observation::HttpSent(_, HttpEffect::Response(_, Body::Full(body))) if body == "[]")
+        {
+            stage.violate(SHUTDOWN, origin, "its shutdown has waited for the timeout of a poll");
         }
     }
 

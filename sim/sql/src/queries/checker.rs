@@ -1,6 +1,7 @@
 //! After the faults, the results must become right and stay so. Then the first query is dropped, which must remove only its topics.
 
 use klamm_service::{DEFAULT_CLUSTER, Direction, KeyRange, MemoryStore, Metrics, Store, Str};
+use klamm_sim_host::waivers::INCOMPLETE_DROP;
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, Time, committed_records};
 
 use super::generate::Query;
@@ -29,6 +30,8 @@ pub(super) struct QueriesChecker {
     health: Health,
     /// The topics before the first query was dropped.
     topics: Option<Vec<Str>>,
+    /// Whether a server has reported that it could not delete the topic of that query.
+    is_drop_incomplete: bool,
     look_at: Time,
     /// What was last found unfinished, and when.
     awaited: (String, Time),
@@ -37,7 +40,7 @@ pub(super) struct QueriesChecker {
 impl QueriesChecker {
     pub(super) fn new(queries: [Query; 2], agenda: Shared<Agenda>, readings: Shared<Readings>) -> Self {
         let (health, topics, look_at, awaited) = Default::default();
-        Self { queries, agenda, readings, health, topics, look_at, awaited }
+        Self { queries, agenda, readings, health, topics, is_drop_incomplete: false, look_at, awaited }
     }
 
     fn look(&self, stage: &mut Stage) -> Option<String> {
@@ -87,7 +90,8 @@ impl QueriesChecker {
             stage.violate(UNRELATED, topic, format!("it was deleted when {dropped} was dropped"));
         }
         now.iter()
-            .find(is_dropped)
+            .filter(is_dropped)
+            .find(|topic| !(self.is_drop_incomplete && ***topic == *dropped))
             .map(|topic| format!("the topic {topic} is left after {dropped} was dropped"))
     }
 }
@@ -122,6 +126,7 @@ fn topics(stage: &Stage) -> Vec<Str> {
 impl Checker for QueriesChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.health.observe(stage, origin, observation);
+        self.is_drop_incomplete |= matches!(observation, Observation::Event(event) if event.name == "the topic of a dropped source may be left");
     }
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
@@ -161,6 +166,10 @@ impl Checker for QueriesChecker {
     }
 
     fn check(&mut self, stage: &mut Stage) {
+        assert!(
+            !topics(stage).contains(&NAMES[0].into())
+                || stage.waives(&INCOMPLETE_DROP, self.is_drop_incomplete)
+        );
         stage.compared(BATCH, self.queries.iter().map(|query| query.expected.len()).sum());
         stage.compared(UNRELATED, self.topics.iter().flatten().count());
     }
