@@ -31,7 +31,7 @@ waivers! {
     REPEATED_SNAPSHOT "repeated-snapshot"
         "Without transactions, a row that is deleted between two attempts of a MySQL snapshot can lack its delete event.";
     DISTURBED_OBJECT "disturbed-object"
-        "An object's state is unknown after a request for it was abandoned or reached a deposed coordinator, or its proxy has lost it.";
+        "An object's state is unknown after a request for it was abandoned, was forwarded twice or reached a deposed coordinator, or its proxy has lost it.";
     CACHED_SCHEMA "cached-schema"
         "A registry can return a schema by its id just after another instance has deleted it permanently.";
     LATE_REQUEST "late-request"

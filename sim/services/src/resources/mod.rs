@@ -45,6 +45,9 @@ const WRITES: [ApiKey; 7] = [
 ];
 /// After these errors, the controller may still commit the change.
 const UNKNOWN_OUTCOMES: [ErrorCode; 2] = [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_CONTROLLER];
+/// What a change of a topic gets if a forwarding broker has executed it twice.
+const REPEATED: [ErrorCode; 3] =
+    [ErrorCode::TOPIC_ALREADY_EXISTS, ErrorCode::INVALID_PARTITIONS, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION];
 
 pub(crate) struct Resources;
 
@@ -107,7 +110,7 @@ impl Workload for Resources {
             // A broker's setting has no other name to continue with after an unknown outcome.
             judge.client("broker", cluster::Brokers::new(layout)).starting_at(stage.faults_end()),
         ]);
-        host(stage, processes, ResourcesChecker { judge, instances: BTreeMap::new() })
+        host(stage, processes, ResourcesChecker { judge, instances: BTreeMap::new(), topics: Vec::new() })
     }
 }
 
@@ -124,6 +127,16 @@ struct ResourcesChecker {
     judge: Judge,
     /// The proxy of each group's instance, until its client asks to delete it.
     instances: BTreeMap<String, Origin>,
+    /// The result of [`topics`] when their client sent its latest request.
+    topics: Vec<(Uuid, usize)>,
+}
+
+/// The topics of the client `topic`, with their numbers of partitions.
+fn topics(stage: &Stage) -> Vec<(Uuid, usize)> {
+    let all = stage.newest_image(0).into_iter().flat_map(|image| image.topics());
+    all.filter(|topic| topic.name.starts_with("topic-"))
+        .map(|topic| (topic.id, topic.partitions.len()))
+        .collect()
 }
 
 impl ResourcesChecker {
@@ -151,10 +164,12 @@ impl Checker for ResourcesChecker {
             Observation::Response { request, is_stale: true, .. } => self.disturb(request),
             Observation::Response { request, response, .. } if WRITES.contains(&request.api_key()) => {
                 let text = format!("{response:?}");
-                if UNKNOWN_OUTCOMES.iter().any(|code| text.contains(&format!("{code:?}"))) {
+                let has = |codes: &[ErrorCode]| codes.iter().any(|code| text.contains(&format!("{code:?}")));
+                if has(&UNKNOWN_OUTCOMES) || (has(&REPEATED) && topics(stage) != self.topics) {
                     self.disturb(request);
                 }
             }
+            Observation::HttpSent(..) if &*origin.process == "topic" => self.topics = topics(stage),
             Observation::HttpSent(_, HttpEffect::Request(head, _)) if head.method == Method::DELETE => {
                 self.instances.retain(|group, _| head.uri.path() != consumer::instance_path(group));
             }
