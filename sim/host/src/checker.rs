@@ -33,6 +33,10 @@ pub trait Checker: 'static {
     /// The final checks, after [`Checker::unfinished`] has returned `None`.
     fn check(&mut self, _stage: &mut Stage) {}
 
+    /// Called when the faults end, which starts all nodes.
+    #[doc(hidden)]
+    fn on_healed(&mut self, _stage: &mut Stage) {}
+
     /// In built-in workloads, called for each running task just before [`Checker::check`].
     #[doc(hidden)]
     fn inspect(&mut self, _stage: &mut Stage, _origin: &Origin, _metrics: &Metrics, _store: &MemoryStore) {}

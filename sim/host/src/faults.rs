@@ -105,6 +105,7 @@ impl Host {
     }
 
     pub(crate) fn heal(&mut self, stage: &mut Stage) {
+        self.checker.on_healed(stage);
         for process in 0..self.slots.len() {
             self.crash(stage, process);
             let (slot, past) = (&mut self.slots[process], Time::default());

@@ -75,7 +75,8 @@ impl Host {
     /// Shows the metrics and the store of each task to the checker.
     pub(crate) fn inspect(&mut self, stage: &mut Stage) {
         for slot in &self.slots {
-            for (state, store) in slot.running.iter().flat_map(|running| &running.tasks).zip(&slot.stores) {
+            let running = slot.running.iter().filter(|running| running.shutdown.is_none());
+            for (state, store) in running.flat_map(|running| &running.tasks).zip(&slot.stores) {
                 asserting(stage, "checker", |stage| {
                     let metrics = state.task.metrics();
                     if let Some(series) = repeated_series(&metrics) {

@@ -300,6 +300,10 @@ impl OperatorChecker {
 }
 
 impl Checker for OperatorChecker {
+    fn on_healed(&mut self, stage: &mut Stage) {
+        self.kubelet.kill_stopped(stage);
+    }
+
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         match observation {
             Observation::Event(event) if event.name == TICK => self.tick(stage),

@@ -40,7 +40,6 @@ impl Kubelet {
         for (name, pod) in store.all("pods") {
             self.sync(stage, store, &name, &pod);
         }
-        // The end of the faults starts all machines.
         for (&machine, since) in &self.stopped {
             match since.after_ms(GRACE_MS) <= stage.now() {
                 true => stage.kill_node(0, machine),
@@ -94,6 +93,11 @@ impl Kubelet {
     /// Whether the machine is down or shutting down, for example because its first Pod cannot start.
     pub(crate) fn has_stopped(&self, machine: usize) -> bool {
         self.stopped.contains_key(&machine)
+    }
+
+    /// The end of the faults starts all machines. A removed broker must not get the time to register again.
+    pub(crate) fn kill_stopped(&self, stage: &mut Stage) {
+        self.stopped.keys().for_each(|machine| stage.kill_node(0, *machine));
     }
 
     /// Starts the removed nodes again, for the final audit.

@@ -46,3 +46,14 @@ pub(crate) fn start_time(stage: &mut Stage, index: u32) -> Time {
 pub(crate) fn number(bytes: Option<&Bytes>) -> Option<i64> {
     str::from_utf8(bytes?).ok()?.parse().ok()
 }
+
+/// An authorizer that stores ACLs, and allows everything on resources without any.
+#[cfg(any(feature = "connect", feature = "rest"))]
+pub(crate) fn open_authorizer() -> klamm_core::security::acl::Authorizer {
+    use klamm_core::security::{Principal, acl::Authorizer};
+
+    Authorizer {
+        super_users: [Principal::anonymous(), Principal::user("node")].into(),
+        allow_if_no_acl: true,
+    }
+}

@@ -97,6 +97,7 @@ impl Workload for Connect {
         let runner_flaw =
             RUNNER_FLAWS.into_iter().zip(BUGS).find(|(_, bug)| stage.has_bug(bug.name)).map(|it| it.0);
         let worker_flaw = WORKER_FLAWS.into_iter().find(|flaw| stage.has_bug(flaw.slug()));
+        let partitions = stage.clusters()[0].topics[0].partitions as i32;
         let draw = stage.draw();
         // Some bugs exist in only one of the modes.
         let is_exactly_once = match (runner_flaw, worker_flaw, draw.random.chance(600_000)) {
@@ -106,7 +107,8 @@ impl Workload for Connect {
             (.., drawn) => drawn,
         };
         let (streams, records) = (draw.partitions(2, 4), draw.records(30, 80));
-        let source = history(draw, source_config(streams, records, duration_ms), duration_ms, vary_source);
+        let source =
+            history(draw, source_config(streams, records, duration_ms, partitions), duration_ms, vary_source);
         let sink = sink_config(draw);
         let sink = history(draw, sink, duration_ms, vary_sink);
         let hung = config([("name", "hung"), ("connector.class", Class::Hung.name())]);
@@ -162,12 +164,12 @@ fn writes_offsets(request: &Request) -> bool {
     chunks.any(|chunk| chunk.windows(key.len()).any(|window| window == key))
 }
 
-fn source_config(streams: u32, records: u32, duration_ms: u32) -> Config {
+fn source_config(streams: u32, records: u32, duration_ms: u32, partitions: i32) -> Config {
     let mut source = config([("name", "source"), ("connector.class", Class::Source.name())]);
     source.extend(config([("streams", streams), ("records", records), ("gap.ms", duration_ms / records)]));
-    // The topic exists, so this only makes each task look for it.
+    // Each task looks for the topic, and may create it before the simulator does.
     source.extend(config([
-        ("topic.creation.default.partitions", 1),
+        ("topic.creation.default.partitions", partitions),
         ("topic.creation.default.replication.factor", -1),
     ]));
     source

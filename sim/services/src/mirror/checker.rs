@@ -11,7 +11,7 @@ use klamm_wire::messages::Request;
 
 use super::failover::CONSUMED;
 use super::groups::{COMMITS, FOUND, GROUPS};
-use super::{A, B, EVENTS, ORDERS, REPLIES};
+use super::{A, B, EVENTS, ORDERS, REPLIES, settings};
 use crate::connect::failures::Failures;
 use crate::support::{event, field};
 
@@ -101,6 +101,7 @@ pub(super) struct MirrorChecker {
     history: BTreeSet<(Key, Offset, Offset)>,
     highest: BTreeMap<Key, Offset>,
     failures: Failures,
+    has_copied_acl: bool,
     /// As they were last read.
     checkpoints: Vec<Checkpoint>,
     /// The numbers that the consumer has read in either cluster, by the name of their mirror.
@@ -120,6 +121,7 @@ impl MirrorChecker {
             failures,
             checkpoints,
             consumed: BTreeSet::new(),
+            has_copied_acl: false,
         }
     }
 
@@ -266,6 +268,9 @@ impl Checker for MirrorChecker {
                     stage.violate(LOOP, origin, format!("creates the topic {name}"));
                 }
             }
+            Observation::Request(Request::CreateAcls(request)) => {
+                self.has_copied_acl |= settings::copies_acl(request)
+            }
             _ if origin.process.starts_with("to-") => self.failures.observe(stage, origin, observation),
             _ => match event(stage, origin, observation) {
                 Some(event) if event.name == COMMITS => {
@@ -293,6 +298,12 @@ impl Checker for MirrorChecker {
     }
 
     fn unfinished(&mut self, stage: &mut Stage) -> Option<String> {
+        if !self.has_copied_acl || !settings::has_copied_retention(stage) {
+            return Some(format!(
+                "the target lacks {} of the source",
+                if self.has_copied_acl { "a setting" } else { "an ACL" }
+            ));
+        }
         let (pairs, mut checkpoints) =
             match self.pairs(stage).and_then(|it| Ok((it, logs(stage, B, CHECKPOINTS, 1)?))) {
                 Ok(found) => found,

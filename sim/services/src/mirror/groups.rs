@@ -1,4 +1,5 @@
-//! Commits offsets for four groups in the source, and reports their offsets in both clusters. It also adds a partition.
+//! Commits offsets for four groups in the source, and reports their offsets in both clusters. It also adds a partition, a
+//! setting and an ACL.
 //!
 //! It keeps committing, because a request that has timed out may still take effect.
 
@@ -10,7 +11,7 @@ use klamm_common::types::{Offset, TopicPartition};
 use klamm_service::{Client, ClientSpec, Cx, Event, Halt, Input, Service, Timestamp, earliest};
 use klamm_sim_host::Process;
 
-use super::{A, B, EVENTS, ORDERS};
+use super::{A, B, EVENTS, ORDERS, settings};
 use crate::support::within;
 
 /// At the end of each partition, somewhere before it, anywhere, and at offset 0.
@@ -73,6 +74,9 @@ impl Groups {
                 "",
                 AdminCall::CreatePartitions([(ORDERS.into(), self.partitions)].into(), false),
             );
+        }
+        if self.grows_at.is_none() && cx.rng.below(2) == 0 {
+            settings::calls().into_iter().for_each(|call| self.call(cx, 0, "", call));
         }
         let orders =
             (0..self.partitions - i32::from(self.grows_at.is_some())).map(|partition| (ORDERS, partition));

@@ -5,12 +5,14 @@ mod application;
 mod checker;
 mod failover;
 mod groups;
+mod settings;
 
 use klamm_connect::{DeclaredConnector, WorkerConfig};
 use klamm_connect_api::{Call, Catalog, Config, Reply};
 use klamm_connect_mirror::Flaw;
 use klamm_connect_mirror::dedicated::{self, DedicatedFlow};
 use klamm_service::CallError;
+use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
 use klamm_sim_host::{
     Bug, CheckCode, Cluster, Draw, External, Model, Origin, Process, Source, Stage, Topic, Workload,
@@ -18,7 +20,7 @@ use klamm_sim_host::{
 };
 
 use crate::connect::workers::{self, config};
-use crate::support::{ERROR, start_time};
+use crate::support::{ERROR, open_authorizer, start_time};
 use checker::{COPY, LOOP, MirrorChecker, OFFSET};
 
 const A: &str = "A";
@@ -67,6 +69,10 @@ impl Workload for Mirror {
         [a, b].map(|cluster| workers::internal_topics(draw).into_iter().fold(cluster, Cluster::topic)).into()
     }
 
+    fn configure(&self, _: &mut Stream, config: &mut klamm_core::config::Config) {
+        config.authorizer = Some(open_authorizer());
+    }
+
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
         let is_exactly_once = stage.draw().random.chance(500_000);
         let flows =
@@ -105,7 +111,8 @@ fn properties(stage: &mut Stage, is_exactly_once: bool) -> Config {
         ("tasks.max", draw.between(1, 3)),
         ("refresh.topics.interval.seconds", draw.between(1, 2)),
         ("refresh.groups.interval.seconds", 1),
-        ("sync.topic.configs.interval.seconds", 3),
+        ("sync.topic.configs.interval.seconds", 2),
+        ("sync.topic.acls.interval.seconds", 2),
         ("offset-runs.cleanup.interval.seconds", 3),
         ("emit.checkpoints.interval.seconds", draw.between(0, 1)),
         ("sync.group.offsets.interval.seconds", 1),

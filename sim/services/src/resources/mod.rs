@@ -8,8 +8,6 @@ mod topic;
 use std::collections::BTreeMap;
 
 use klamm_core::config::Config;
-use klamm_core::security::Principal;
-use klamm_core::security::acl::Authorizer;
 use klamm_rest::Flaw;
 use klamm_service::http::Method;
 use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect};
@@ -25,7 +23,7 @@ use klamm_wire::{ApiKey, ErrorCode, Uuid};
 
 use crate::lifecycle::{Judge, RESPONSE};
 use crate::rest::{create_proxy, draw_config};
-use crate::support::{ERROR, event};
+use crate::support::{ERROR, event, open_authorizer};
 
 const BUGS: [Bug; 2] = [
     Bug::new("validation-applied", "a change of settings with validate_only is applied"),
@@ -74,10 +72,7 @@ impl Workload for Resources {
 
     fn configure(&self, _: &mut Stream, config: &mut Config) {
         config.cluster_id.get_or_insert_with(|| Uuid([7; 16]).into());
-        config.authorizer = Some(Authorizer {
-            super_users: [Principal::anonymous(), Principal::user("node")].into(),
-            allow_if_no_acl: true,
-        });
+        config.authorizer = Some(open_authorizer());
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

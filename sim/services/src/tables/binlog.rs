@@ -129,13 +129,21 @@ impl Binlog {
         self.push(XID, vec![0; 8]);
     }
 
+    /// The time of an event, in seconds, is its position, so that the checker knows it.
     fn push(&mut self, kind: u8, body: Vec<u8>) {
         let (start, size) = (self.end(), HEADER_BYTES + body.len() as u32);
         let end = self.sizes.last_mut().expect("there is always a file");
         *end += size;
 
-        let event =
-            BinlogEvent { kind, server_id: 1, size, end: *end, body: body.into(), ..BinlogEvent::default() };
+        let event = BinlogEvent {
+            kind,
+            timestamp: start.1 as u32,
+            server_id: 1,
+            size,
+            end: *end,
+            body: body.into(),
+            ..BinlogEvent::default()
+        };
         self.entries.push(Entry { start, transaction: self.transactions, event });
     }
 }

@@ -97,6 +97,13 @@ impl TablesChecker {
             ));
         }
 
+        if database.mysql.is_some()
+            && !is_snapshot
+            && event["source"]["ts_ms"] != 1_000 * place(&event["source"]).1
+        {
+            return Err((CHANGE, format!("source.ts_ms is not the time in the binlog: {event}")));
+        }
+
         // A snapshot reads the row with any later definition. With its default replica identity, PostgreSQL omits the old row.
         let tables = || {
             database.server.schema().versions(id, versions[at].lsn).take(if is_snapshot {
