@@ -227,7 +227,7 @@ fn a_late_marker_covers_only_its_partition_result_epoch_and_time() {
 
 #[test]
 fn lost_deliveries_covers_only_a_record_that_has_reached_the_limit() {
-    boundary(&crate::waivers::LOST_DELIVERIES, (0, 1), &[(0, 2), (1, 1)], |scene, (partition, offset)| {
+    boundary(&LOST_DELIVERIES, (0, 1), &[(0, 2), (1, 1)], |scene, (partition, offset)| {
         scene.acknowledge(1, 1, crate::ledger::Level::Committed);
         scene.deliver(0, 1);
         let sent = klamm_core::types::TopicIdPartition { topic_id: klamm_wire::Uuid::ZERO, partition };
