@@ -73,6 +73,17 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     ("ksql.streams.max.task.idle.ms", "0", Number { min: -1 }),
 ];
 
+/// A request cannot loosen these if the server has set them. As in ksqlDB, it can enable table scans for itself.
+const LIMITS: &[&str] = &[
+    INSERT_VALUES_ENABLED,
+    SOURCE_TABLES_ENABLED,
+    PULL_ENABLED,
+    PULL_ROWS_MAX,
+    QUERIES_MAX,
+    "ksql.functions.collect_list.limit",
+    "ksql.functions.collect_set.limit",
+];
+
 const ALWAYS_ON: Kind = Choice(&["true"]);
 
 /// Settings of ksqlDB that scripts often have, and that change nothing here.
@@ -119,6 +130,22 @@ impl Settings {
     pub fn unset(&mut self, name: &str) -> Result<Option<String>, SqlError> {
         let (name, ..) = find(name).ok_or_else(|| unknown(name))?;
         Ok(self.0.remove(name))
+    }
+
+    /// Checks the settings of a request against these, which are the server's.
+    ///
+    /// # Errors
+    /// If the request enables what the server has disabled, or raises one of its limits.
+    #[doc(hidden)]
+    pub fn check_overrides(&self, overrides: &Self) -> Result<(), SqlError> {
+        // `true` and negative numbers limit nothing.
+        let allowance = |value: &str| if value == "false" { 0 } else { value.parse().unwrap_or(u64::MAX) };
+        for (name, wanted) in overrides.overrides().filter(|(name, _)| LIMITS.contains(name)) {
+            if let Some(limit) = self.0.get(name).filter(|limit| allowance(wanted) > allowance(limit)) {
+                return Err(SqlError::new(format!("A request cannot override the server's {name}={limit}")));
+            }
+        }
+        Ok(())
     }
 
     /// Whether a setting has this name.
@@ -203,4 +230,29 @@ fn find(name: &str) -> Option<(&'static str, &'static str, Kind)> {
 fn unknown(name: &str) -> SqlError {
     let names = all().flat_map(|(known, ..)| [known, known.trim_start_matches(STREAMS_PREFIX)]);
     SqlError::new(format!("Unknown setting '{name}'")).suggest(name, names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_can_only_tighten_a_limit_of_the_server() {
+        for (name, server, request, is_allowed) in [
+            (PULL_ENABLED, "false", " TRUE", false),
+            (INSERT_VALUES_ENABLED, "true", "false", true),
+            (QUERIES_MAX, "20", "20", true),
+            (PULL_ROWS_MAX, "20", "100", false),
+            ("ksql.functions.collect_set.limit", "20", "-1", false),
+            (SCAN_ENABLED, "false", "true", true),
+        ] {
+            let [server, request] = [server, request].map(|value| {
+                let mut settings = Settings::default();
+                settings.set(name, value).unwrap();
+                settings
+            });
+            assert_eq!(server.check_overrides(&request).is_ok(), is_allowed, "{name}");
+            assert!(Settings::default().check_overrides(&request).is_ok(), "{name}");
+        }
+    }
 }

@@ -43,6 +43,9 @@ pub struct Config {
     pub pull_queries_max: usize,
     /// `klamm.sql.max.clients`: the number of different credentials with open Kafka clients.
     pub callers_max: usize,
+    /// `klamm.sql.client.max.age.ms`: after this time, new requests get new clients, so that their credentials are verified again.
+    #[doc(hidden)]
+    pub client_age_ms: u32,
     /// `klamm.max.request.body.size`.
     pub body_bytes_max: usize,
     /// `klamm.sql.statement.timeout.ms`.
@@ -123,6 +126,7 @@ impl Default for Config {
             push_queries_max: 100,
             pull_queries_max: 512,
             callers_max: 256,
+            client_age_ms: 300_000,
             body_bytes_max: 16 << 20,
             statement_timeout_ms: 30_000,
             pull_timeout_ms: 20_000,

@@ -20,8 +20,6 @@ use crate::error::{Code, Error};
 const FIRST_CALL: CallId = CallId(0);
 /// A caller's clients are closed after this time without a request.
 const IDLE_MS: i64 = 60_000;
-/// After this time, new requests get new clients, so that the credentials are verified again.
-const AGE_MS: i64 = 300_000;
 /// The topics that a session remembers.
 const TOPICS_MAX: usize = 1_000;
 const HAS_CLUSTER: &str = "the host has a default cluster";
@@ -172,8 +170,9 @@ impl Sessions {
         job: ExchangeId,
         credentials: Option<Credentials>,
     ) -> Result<ClientId, Error> {
-        let is_young =
-            |it: &Session| it.credentials.is_none() || cx.now.monotonic < it.opened_at.after_ms(AGE_MS);
+        let is_young = |it: &Session| {
+            it.credentials.is_none() || cx.now.monotonic < it.opened_at.after_ms(config.client_age_ms.into())
+        };
         let found = self.sessions.iter().find(|(_, it)| it.credentials == credentials && is_young(it));
         let id = match found {
             Some((id, _)) => *id,

@@ -166,7 +166,7 @@ fn execute(
         | Statement::Unset { .. }
         | Statement::Define { .. }
         | Statement::Undefine { .. } => {
-            return session.change(statement).map(|()| None);
+            return session.change(io, statement).map(|()| None);
         }
         Statement::InsertValues(_) => return insert(io, session, (text, statement), progress).map(|()| None),
         Statement::AlterSystem { name, value } => alter_system(io, name, value, progress)?,

@@ -35,6 +35,12 @@ impl Session {
         {
             session.overrides.set(name, &text(value)).map_err(|error| Code::REQUEST.because(error))?;
         }
+        io.node
+            .log
+            .state
+            .settings
+            .check_overrides(&session.overrides)
+            .map_err(|error| Code::REQUEST.because(error))?;
         for (name, value) in request.session_variables.iter().flatten() {
             session.variables.define(name, text(value));
         }
@@ -73,7 +79,7 @@ impl Session {
     }
 
     /// SET, UNSET, DEFINE and UNDEFINE.
-    pub(super) fn change(&mut self, statement: &Statement) -> Step {
+    pub(super) fn change(&mut self, io: &Io<'_, '_>, statement: &Statement) -> Step {
         match statement {
             Statement::Set { name, value } => self.overrides.set(name, value)?,
             Statement::Unset { name } => drop(self.overrides.unset(name)?),
@@ -81,7 +87,7 @@ impl Session {
             Statement::Undefine { name } => drop(self.variables.undefine(name)),
             _ => {}
         }
-        Ok(())
+        Ok(io.node.log.state.settings.check_overrides(&self.overrides)?)
     }
 
     pub(super) fn properties(&self, io: &Io<'_, '_>) -> Shown {
