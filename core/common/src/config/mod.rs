@@ -2,6 +2,8 @@
 
 mod error;
 mod protocol;
+#[doc(hidden)]
+pub mod secrets;
 pub mod security_keys;
 pub mod tls;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
+use klamm_common::config::secrets::is_secret;
 use klamm_connect_api::{Config, ConfigDef, ConfigType};
 use serde::{Deserialize, Serialize};
 
@@ -15,22 +16,6 @@ pub(crate) const HIDDEN: &str = "[hidden]";
 const SHORT_SECRET: usize = 4;
 /// What the values of providers may add to a configuration: eight times its own limit, and enough for any key store.
 const VALUES_BYTES_MAX: usize = 4 << 20;
-const SECRET_SUFFIXES: [&str; 14] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "secret",
-    "token",
-    "credentials",
-    "authorization",
-    "jaas.config",
-    "user.info",
-    "keystore.key",
-    "private.key",
-    "secret.key",
-    "access.key",
-    "api.key",
-];
 
 /// The places of the variables of these providers. As in Kafka, any other `${...}` is plain text.
 fn variables<'a>(text: &'a str, providers: &'a [String]) -> impl Iterator<Item = Range<usize>> + 'a {
@@ -108,10 +93,7 @@ impl<'a> Mask<'a> {
 
     /// A value that is nothing but a variable is no secret.
     pub(crate) fn hides(&self, key: &str, value: &str) -> bool {
-        let name = key.to_ascii_lowercase().replace(['_', '-'], ".");
-        let is_secret = self.passwords.contains(key)
-            || SECRET_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
-            || has_url_password(value);
+        let is_secret = self.passwords.contains(key) || is_secret(key, value);
         is_secret && !value.is_empty() && variables(value, self.providers).next() != Some(0..value.len())
     }
 
@@ -127,12 +109,6 @@ impl<'a> Mask<'a> {
         let all = resolved.0.values().filter_map(|value| value.text()).chain(literal).map(str::trim);
         Secrets(all.filter(|secret| !secret.is_empty()).map(str::to_owned).collect())
     }
-}
-
-fn has_url_password(value: &str) -> bool {
-    let Some((_, rest)) = value.split_once("://") else { return false };
-    let user = rest.split('/').next().and_then(|authority| authority.rsplit_once('@'));
-    user.is_some_and(|(user, _)| user.contains(':')) || rest.to_ascii_lowercase().contains("password=")
 }
 
 /// Texts that must not appear in traces, errors and logs.
