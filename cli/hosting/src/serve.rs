@@ -208,6 +208,19 @@ impl Configuration {
         self.take(key).map(parse).transpose().map_err(|error| invalid(key, error))
     }
 
+    /// An interceptor may encrypt or filter records. Only those for monitoring can be left out.
+    ///
+    /// # Errors
+    /// A client has another one.
+    #[doc(hidden)]
+    pub fn refuse_interceptors(&self) -> Result<(), Failure> {
+        let is_needed = |class: &str| !class.trim().is_empty() && !class.contains("Monitoring");
+        let mut lists = self.values.iter().filter(|(key, _)| key.ends_with("interceptor.classes"));
+        lists
+            .find(|(_, classes)| classes.split(',').any(is_needed))
+            .map_or(Ok(()), |(key, _)| Err(invalid(key, "Java classes cannot be loaded")))
+    }
+
     /// Removes the keys that `select` accepts.
     pub fn take_matching(&mut self, select: impl Fn(&str) -> bool) -> Vec<(String, String)> {
         self.values.extract_if(.., |key, _| select(key)).collect()

@@ -35,6 +35,7 @@ mod machine;
 mod outgoing;
 mod passwords;
 mod properties;
+mod protections;
 mod server;
 mod settings;
 #[cfg(feature = "store")]

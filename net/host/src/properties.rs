@@ -16,24 +16,12 @@ use klamm_net_client::config::jaas::JaasFile;
 use klamm_net_client::config::secrets::shown_key;
 
 use crate::error::refuse;
+use crate::protections;
 use crate::settings::{Authentication, Limits, Listener, Settings};
 
 const METHOD: &str = "authentication.method";
 const PASSWORD_FILE: &str = "klamm.authentication.password.file";
 const CLIENT_AUTHENTICATION: &str = "ssl.client.authentication";
-/// Parts of keys that load Java plugins or turn on a protection which the host does not have.
-const PROTECTIONS: [&str; 10] = [
-    "access.control.",
-    "connection.limit",
-    "csrf.",
-    "dos.filter.",
-    "extension.class",
-    "initializor.class",
-    "proxy.protocol",
-    "rate.limit",
-    "response.http.headers",
-    "sni.",
-];
 
 impl Settings {
     /// Reads the properties that remain after a service has taken its own. The last value of a key counts. `jaas` is the file
@@ -213,13 +201,16 @@ impl<'a> Reader<'a> {
         let mut ignored = Vec::new();
         for (key, value) in self.values.iter().filter(|(key, _)| !read.contains(*key)) {
             let lower = key.to_ascii_lowercase();
-            let is_protection = PROTECTIONS.iter().any(|part| lower.contains(part));
+            let protection = protections::find(&lower, value);
             // A broker leaves keys with `rest` or `registry` in them to others, so each part is checked alone, too.
             let is_security = is_security_key(key) || key.split('.').any(is_security_key);
-            let is_off = value.is_empty() || is_protection && parse_boolean(value) == Some(false);
+            let is_off = value.is_empty() || protection.as_ref().is_some_and(|protection| !protection.is_on);
             // Any other single word may be a piece of a broken password.
             let shown = shown_key(key, value, ["debug", "port"].contains(key));
-            if (is_security || is_protection || lower.starts_with("klamm.")) && !is_off {
+            if let Some(protection) = protection.filter(|_| !is_off) {
+                return Err(refuse(&shown, "this protection is not supported").next(protection.advice));
+            }
+            if (is_security || lower.starts_with("klamm.")) && !is_off {
                 let why = format!("it is unknown, not supported, or has no effect with this {METHOD}");
                 return Err(refuse(&shown, why).next("correct or remove it"));
             }

@@ -18,6 +18,7 @@ const OWNERS_TOPIC: &str = "klamm.rest.consumers.topic";
 type Pairs = Vec<(String, String)>;
 
 pub(super) fn read(mut from: Configuration) -> Result<(Config, Cluster, Settings), Failure> {
+    from.refuse_interceptors()?;
     let mut config = Config::default();
     read_own(&mut from, &mut config)?;
     let registry = from.take_matching(RegistrySettings::is_key);

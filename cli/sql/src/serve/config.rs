@@ -46,6 +46,7 @@ pub(super) fn read(mut from: Configuration) -> Result<Setup, Failure> {
     if let Some((key, advice)) = REFUSED.iter().find(|(key, _)| from.take(key).is_some()) {
         return Err(invalid(key, "it is not supported").next(*advice));
     }
+    from.refuse_interceptors()?;
     let ssl = from.take_prefixed(&format!("{STREAMS}ssl."));
     let unprefixed = from.take_prefixed(STREAMS);
     from.values().extend(unprefixed);
@@ -128,6 +129,7 @@ fn read_limits(from: &mut Configuration, config: &mut Config) -> Result<(), Fail
     set(from, "ksql.query.pull.max.concurrent.requests", &mut config.pull_queries_max)?;
     for (key, target) in [
         ("klamm.sql.statement.timeout.ms", &mut config.statement_timeout_ms),
+        ("klamm.sql.client.max.age.ms", &mut config.client_age_ms),
         ("klamm.sql.pull.timeout.ms", &mut config.pull_timeout_ms),
         ("ksql.query.retry.backoff.initial.ms", &mut config.retry_initial_ms),
         ("ksql.query.retry.backoff.max.ms", &mut config.retry_max_ms),

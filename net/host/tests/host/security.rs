@@ -240,6 +240,10 @@ fn security_settings_are_honoured_or_refused() {
         ("schema.registry.resource.extension.class", "org.example.Plugin"),
         ("confluent.schema.registry.authorizer.class", "org.example.Plugin"),
         ("dos.filter.enabled", "true"),
+        ("enable.fips", "true"),
+        ("hsts.header.enable", "TRUE"),
+        ("metadata.encoder.secret", "false"),
+        ("ksql.query.pull.max.qps", "10"),
         ("klamm.max.request.body.sise", "1"),
         ("klamm.tasks", "0"),
         ("idle.timeout.ms", "-1"),
@@ -247,6 +251,8 @@ fn security_settings_are_honoured_or_refused() {
         let error = Settings::from_properties([(key, value)], None).expect_err(key).to_string();
         assert!(error.contains(key), "{key}: {error}");
     }
+    Settings::from_properties([("enable.fips", "False"), ("ksql.query.pull.max.qps", "2147483647")], None)
+        .unwrap();
     let harmless = [("debug", "true"), ("dos.filter.enabled", "false"), ("ssl.client.auth", "false")];
     assert_eq!(Settings::from_properties(harmless, None).unwrap().1, ["debug", "dos.filter.enabled"]);
 }
