@@ -159,7 +159,8 @@ impl Coordinator {
 
     fn set_target(&self, name: &Str, target: TargetState) -> Decision {
         let is_new = self.configs.target(name) != target;
-        let mut records = Vec::from_iter(is_new.then(|| ConfigRecord::Target(name.clone(), Some(target))));
+        // Also if it seems unchanged: a deposed leader has an old state, and only a write is fenced.
+        let mut records = vec![ConfigRecord::Target(name.clone(), Some(target))];
         if target != TargetState::Stopped {
             return (records, Response::empty(202));
         }
