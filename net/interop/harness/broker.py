@@ -5,8 +5,10 @@ by its process id. A broker object has `bootstrap` ("host:port"), `pid` (None if
 `fresh` (True if nobody used it before).
 """
 
+import contextlib
 import json
 import os
+import random
 import shutil
 import signal
 import socket
@@ -25,11 +27,16 @@ class BrokerError(Exception):
     """The broker did not start, or did not stop."""
 
 
+#: Below the range that the system gives to connections, which could take a port before its server does.
+UNUSED_PORTS = random.SystemRandom().sample(range(20_000, 32_000), 12_000)
+
+
 def free_port():
-    """Returns a TCP port of 127.0.0.1 that nobody listens on right now."""
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """Returns a TCP port of 127.0.0.1 that nobody listens on right now, and never the same one twice."""
+    while True:
+        with socket.socket() as s, contextlib.suppress(OSError):
+            s.bind(("127.0.0.1", UNUSED_PORTS.pop()))
+            return s.getsockname()[1]
 
 
 def answers_api_versions(host, port, timeout=1.0):
