@@ -25,6 +25,7 @@ pub(crate) fn on_request(memberships: &mut Memberships, client: ClientId, reques
         Request::ConsumerGroupHeartbeat(request) => (&request.group_id, request.member_epoch > 0),
         Request::StreamsGroupHeartbeat(request) => (&request.group_id, request.member_epoch > 0),
         Request::ShareGroupHeartbeat(request) => (&request.group_id, request.member_epoch > 0),
+        Request::FindCoordinator(request) => (&request.key, false),
         Request::LeaveGroup(request) => (&request.group_id, false),
         _ => return,
     };

@@ -254,8 +254,11 @@ impl Monitor {
                 }
             }
             // A log that has moved to another directory is loaded again, and so is its coordinator.
-            Event::LogLoaded { partition, log_start_offset, .. } => {
+            Event::LogLoaded { partition, log_start_offset, log_end_offset } => {
                 let Some(id) = id(partition) else { return };
+                if *log_end_offset == 0 {
+                    self.offsets.on_new_replica(node, id);
+                }
                 self.offsets.on_log_start(node, id, *log_start_offset);
                 if let Some(term) = self.facts.nodes[node].terms.get_mut(&id) {
                     term.since = since;

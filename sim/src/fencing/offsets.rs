@@ -66,6 +66,8 @@ struct Received {
     behind: Vec<NodeId>,
     /// One of them has led since.
     has_missed_deletion: bool,
+    /// The node that has confirmed it, until that gets a new replica.
+    confirmer: Option<NodeId>,
 }
 
 /// What clients have received.
@@ -88,13 +90,18 @@ pub(super) struct Sending<'a> {
 }
 
 impl Offsets {
+    /// A replica that was moved away and back is a follower's copy like any other.
+    pub(super) fn on_new_replica(&mut self, node: NodeId, id: TopicIdPartition) {
+        self.partitions.entry(id).or_default().confirmer.take_if(|confirmer| *confirmer == node);
+    }
+
     /// A replica has this log start offset, after a deletion or a load.
     pub(super) fn on_log_start(&mut self, node: NodeId, id: TopicIdPartition, start: Offset) {
         let received = self.partitions.entry(id).or_default();
         received.behind.retain(|other| *other != node);
         // Only the leader makes the new log start offset durable before it confirms a deletion.
         if received.lasting[Kind::LogStart as usize]
-            .is_some_and(|deletion| deletion.node != node && start < deletion.offset)
+            .is_some_and(|deletion| received.confirmer != Some(node) && start < deletion.offset)
         {
             received.behind.push(node);
         }
@@ -254,6 +261,7 @@ impl Offsets {
                     let behind: Vec<_> = behind.map(|(node, log)| (node, log.leads)).collect();
                     // A deposed leader can confirm a deletion after its successor was elected.
                     received.has_missed_deletion = behind.iter().any(|(_, epoch)| *epoch > Some(term.epoch));
+                    received.confirmer = Some(mark.node);
                     received.behind = behind.into_iter().map(|(node, _)| node).collect();
                 }
             }

@@ -64,6 +64,15 @@ impl World {
                 self.ledger.topics.insert(name.clone(), UNCHECKED);
             }
         }
+
+        // The workload can create a topic before the simulator does, with its own number of partitions.
+        let Request::CreateTopics(creation) = request else { return };
+        for topic in creation.topics.iter().filter(|topic| topic.num_partitions > 0) {
+            if let Some(facts) = self.ledger.topics.get_mut(&topic.name).filter(|facts| facts.id.is_none()) {
+                let (least, most) = facts.partitions;
+                facts.partitions = (least.min(topic.num_partitions), most.max(topic.num_partitions));
+            }
+        }
     }
 
     /// The same for topics that a coordinator has created for the workload.

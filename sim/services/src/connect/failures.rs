@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use klamm_common::types::{LeaderEpoch, TRANSACTION_TOPIC, TopicPartition};
 use klamm_service::{Event, Halt, Level, Str};
 use klamm_sim_host::waivers::{FAILED_VALIDATION, REFUSED_TASK};
-use klamm_sim_host::{Ending, Observation, Origin, Stage, Time};
+use klamm_sim_host::{Ending, Observation, Origin, Stage, Time, committed_records};
 use klamm_wire::ErrorCode;
 use klamm_wire::messages::{Request, Response};
+use klamm_wire::transaction_records::TransactionRecord;
 
 use super::operator::{REFUSED, REQUEST_TIMEOUT_MS};
 use crate::support::ERROR;
@@ -15,10 +16,11 @@ use crate::support::ERROR;
 /// The event of a worker, with the fields `connector`, `task` and `reason`.
 pub(crate) const HAS_FAILED: &str = "a connector or task has failed";
 
-/// What a producer gets after its successor has started, or after its transaction has timed out. The last one comes from a
+/// What a producer gets after its successor has started, or after its transaction has timed out. The last one also comes from a
 /// deposed coordinator that has never heard of the transaction.
 const FENCING: [ErrorCode; 3] =
     [ErrorCode::PRODUCER_FENCED, ErrorCode::INVALID_PRODUCER_EPOCH, ErrorCode::INVALID_TXN_STATE];
+const PREPARE_ABORT: i8 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Failures {
@@ -39,8 +41,11 @@ impl Failures {
                 self.starts.insert(origin.clone(), stage.now());
             }
             Observation::Response { request, response, .. } => {
-                let has_cause =
-                    |code| code != ErrorCode::INVALID_TXN_STATE || self.elections[origin] < elections(stage);
+                let has_cause = |code| {
+                    code != ErrorCode::INVALID_TXN_STATE
+                        || self.elections[origin] < elections(stage)
+                        || was_aborted(stage, request)
+                };
                 if let Some(refusal) = refusal(request, response).filter(|(_, code)| has_cause(*code)) {
                     self.refusals.entry(origin.clone()).or_default().push(refusal);
                 }
@@ -101,6 +106,27 @@ fn elections(stage: &Stage) -> LeaderEpoch {
     (0..stage.clusters().len())
         .flat_map(|cluster| (0..).map_while(move |partition| epoch(cluster, partition)))
         .sum()
+}
+
+/// Whether the coordinator has aborted the transaction that this request commits. With an epoch for each transaction, it takes
+/// the request for a contradicting retry.
+fn was_aborted(stage: &Stage, request: &Request) -> bool {
+    let Request::EndTxn(request) = request else { return false };
+    let logs = stage
+        .clusters()
+        .iter()
+        .filter_map(|cluster| committed_records(stage, &cluster.name, TRANSACTION_TOPIC));
+    let mut records = logs
+        .flatten()
+        .filter_map(|record| TransactionRecord::decode(record.key.as_ref()?, record.value.as_ref()).ok()?);
+
+    records.any(|TransactionRecord::TransactionLog(key, value)| {
+        key.transactional_id == request.transactional_id
+            && value.is_some_and(|value| {
+                (value.transaction_status, value.producer_epoch - 1)
+                    == (PREPARE_ABORT, request.producer_epoch)
+            })
+    })
 }
 
 fn refusal(request: &Request, response: &Response) -> Option<(Option<Str>, ErrorCode)> {

@@ -39,6 +39,7 @@ pub(crate) fn properties(draw: &mut Draw, is_exactly_once: bool) -> Config {
         ("offset.storage.topic", "connect-offsets"),
         // A worker may create the topic first. With fewer partitions than declared, checkers would take it for incomplete.
         ("offset.storage.partitions", "2"),
+        ("status.storage.partitions", "1"),
         ("offset.storage.replication.factor", "-1"),
         // Starts are counted, but the faults of a run end workers too often for the default limit.
         ("klamm.quarantine.starts", "1000"),

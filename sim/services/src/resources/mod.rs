@@ -18,7 +18,7 @@ use klamm_sim_host::{
     Bug, CheckCode, Checker, Cluster, Draw, Observation, Origin, Process, Source, Stage, Topic, Workload,
     host,
 };
-use klamm_wire::messages::Request;
+use klamm_wire::messages::{Request, Response};
 use klamm_wire::{ApiKey, ErrorCode, Uuid};
 
 use crate::lifecycle::{Judge, RESPONSE};
@@ -105,7 +105,11 @@ impl Workload for Resources {
             // A broker's setting has no other name to continue with after an unknown outcome.
             judge.client("broker", cluster::Brokers::new(layout)).starting_at(stage.faults_end()),
         ]);
-        host(stage, processes, ResourcesChecker { judge, instances: BTreeMap::new(), topics: Vec::new() })
+        host(
+            stage,
+            processes,
+            ResourcesChecker { judge, instances: BTreeMap::new(), topics: Vec::new(), acls: 0 },
+        )
     }
 }
 
@@ -124,6 +128,12 @@ struct ResourcesChecker {
     instances: BTreeMap<String, Origin>,
     /// The result of [`topics`] when their client sent its latest request.
     topics: Vec<(Uuid, usize)>,
+    /// The number of ACLs when a proxy last asked to delete some.
+    acls: usize,
+}
+
+fn acls(stage: &Stage) -> usize {
+    stage.newest_image(0).map_or(0, |image| image.acls().len())
 }
 
 /// The topics of the client `topic`, with their numbers of partitions.
@@ -155,12 +165,18 @@ impl Checker for ResourcesChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.judge.observe(stage, origin, observation);
         match observation {
+            Observation::Request(Request::DeleteAcls(_)) => self.acls = acls(stage),
             Observation::Abandoned(request) if WRITES.contains(&request.api_key()) => self.disturb(request),
             Observation::Response { request, is_stale: true, .. } => self.disturb(request),
             Observation::Response { request, response, .. } if WRITES.contains(&request.api_key()) => {
                 let text = format!("{response:?}");
                 let has = |codes: &[ErrorCode]| codes.iter().any(|code| text.contains(&format!("{code:?}")));
-                if has(&UNKNOWN_OUTCOMES) || (has(&REPEATED) && topics(stage) != self.topics) {
+                // The second execution of a deletion finds nothing.
+                let has_no_match = matches!(response, Response::DeleteAcls(deleted) if deleted.filter_results.iter().all(|result| result.matching_acls.is_empty()));
+                if has(&UNKNOWN_OUTCOMES)
+                    || (has_no_match && acls(stage) < self.acls)
+                    || (has(&REPEATED) && topics(stage) != self.topics)
+                {
                     self.disturb(request);
                 }
             }

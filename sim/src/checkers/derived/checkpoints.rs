@@ -14,7 +14,13 @@ pub(super) struct Entry {
     limit: Offset,
 }
 
-pub(super) fn read(disk: &Disk, partition: &TopicPartition, log: &ReplicaLog) -> Vec<Entry> {
+/// `stored_end` is above the end of the log while a truncation waits for the lower checkpoint.
+pub(super) fn read(
+    disk: &Disk,
+    partition: &TopicPartition,
+    log: &ReplicaLog,
+    stored_end: Offset,
+) -> Vec<Entry> {
     let prefix = format!("{} {} ", partition.topic, partition.partition);
     let entry = |(file, limit): (&'static str, Offset)| {
         let text = str::from_utf8(disk.root_content(log.dir, file)?).ok()?;
@@ -23,8 +29,8 @@ pub(super) fn read(disk: &Disk, partition: &TopicPartition, log: &ReplicaLog) ->
     };
 
     let limits = [
-        ("recovery-point-offset-checkpoint", log.end),
-        ("cleaner-offset-checkpoint", log.end),
+        ("recovery-point-offset-checkpoint", log.end.max(stored_end)),
+        ("cleaner-offset-checkpoint", log.end.max(stored_end)),
         ("log-start-offset-checkpoint", log.start),
     ];
     limits.into_iter().filter_map(entry).collect()

@@ -63,14 +63,17 @@ impl Files {
         let unreadable = stored.iter().rposition(|(base, bytes)| {
             *base < log.start && scrubs::first_corrupt(*base, bytes).is_some_and(|offset| offset < log.start)
         });
-        let segments =
+        let segments: Vec<Segment> =
             stored.into_iter().skip(unreadable.map_or(0, |index| index + 1)).map(segment).collect();
+        let stored_end = segments
+            .last()
+            .map_or(0, |last| last.batches.last().map_or(last.base, |batch| batch.last_offset() + 1));
         let epochs = String::from_utf8_lossy(&file("leader-epoch-checkpoint")).into_owned();
         Some(Self {
             start: log.start,
             segments,
             epochs,
-            checkpoints: checkpoints::read(disk, partition, log),
+            checkpoints: checkpoints::read(disk, partition, log, stored_end),
         })
     }
 
