@@ -5,6 +5,7 @@
 use axum::http::Method;
 use axum::response::Response;
 use klamm_cli_base::exit::{Exit, Failure};
+use klamm_common::config::secrets;
 use klamm_net::untrusted::truncated;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -23,7 +24,29 @@ pub(super) const HIDDEN: &str = "[hidden]";
 pub(super) const PREFIX: &str = "config:";
 /// The field with further settings, one on each line.
 pub(super) const MORE: &str = "more";
+const SECRET_WORDS: [&str; 9] = [
+    "password",
+    "secret",
+    "token",
+    "jaas.config",
+    "credential",
+    "user.info",
+    "api.key",
+    "keystore.key",
+    "private",
+];
 const MESSAGE_BYTES_MAX: usize = 2 << 10;
+
+/// Whether a setting looks like a secret, whatever its definition says. This adds doubtful cases to the rule of Connect's
+/// API, because no program compares a page with its own configuration.
+pub(super) fn is_secret(key: &str, value: &str) -> bool {
+    let (key, value) = (key.to_ascii_lowercase(), value.to_ascii_lowercase());
+    let has_login = |rest: &str| rest.split('/').next().is_some_and(|authority| authority.contains('@'));
+    secrets::is_secret(&key, &value)
+        || SECRET_WORDS.iter().any(|word| key.contains(word))
+        || value.split("://").skip(1).any(has_login)
+        || ["password=", "authorization:"].iter().any(|word| value.contains(word))
+}
 
 /// The configuration in a form. An empty field is left out, and [`HIDDEN`] stands for the stored value.
 fn entered(fields: &Fields, stored: &Value) -> Result<Value, Failure> {
@@ -126,5 +149,20 @@ mod tests {
         let fields = Fields(pairs.map(|(name, value)| (name.into(), value.into())).into());
         let expected = json!({"password": "old", "prefix": "", "query": "a\nb", "url": "http://a/?b=c"});
         assert_eq!(entered(&fields, &stored), Ok(expected));
+    }
+
+    #[test]
+    fn secrets_are_recognized_by_key_or_value() {
+        for (key, value) in [
+            ("db.Password", ""),
+            ("url", "redis://a:b@host/0"),
+            ("url", "jdbc:x://h/d?password=b"),
+            ("db.password.old", "x"),
+            ("url", "https://t0ken@host/"),
+            ("redis.auth", "x"),
+        ] {
+            assert!(is_secret(key, value), "{key}={value}");
+        }
+        assert!(!is_secret("url", "http://host/a@b") && !is_secret("key.converter", "StringConverter"));
     }
 }

@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_cli_base::exit::Failure;
-use klamm_common::config::secrets::is_secret;
 use klamm_core::security::acl::Operation;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::config::{HIDDEN, MORE, PREFIX, SAVE, validation};
+use super::config::{HIDDEN, MORE, PREFIX, SAVE, is_secret, validation};
 use super::{Connector, short_class};
 use crate::Visit;
 use crate::auth::Right;
