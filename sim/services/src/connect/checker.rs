@@ -48,7 +48,7 @@ struct Instance {
     rank: usize,
     task: (String, i64),
     heard: Time,
-    /// Its worker, until that tells it to stop.
+    /// Its worker, until the task gets `Input::Stop`.
     worker: Option<Origin>,
 }
 
@@ -239,7 +239,7 @@ impl Checker for ConnectChecker {
                     stage.violate(
                         SHUTDOWN,
                         origin,
-                        format!("it has never told the task {} to stop", instance.task.0),
+                        format!("it has halted without stopping the task {}", instance.task.0),
                     );
                 }
             }

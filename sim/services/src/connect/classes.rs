@@ -13,7 +13,7 @@ use super::source::NumberSource;
 
 pub(super) const STARTED: &str = "a task has started";
 pub(super) const ALIVE: &str = "a task is alive";
-pub(super) const STOPS: &str = "a task is told to stop";
+pub(super) const STOPS: &str = "a task is stopping";
 pub(super) const WORKS: &str = "a task handles records";
 pub(super) const PULSE_MS: i64 = 500;
 

@@ -9,7 +9,7 @@ use super::{A, EVENTS, REPLIES};
 
 const RETENTION_MS: i64 = 987_654_321;
 
-/// The source has no such topic, so the ACL restricts nobody.
+/// The source has no such topic, so the ACL restricts no client.
 pub(super) fn calls() -> Vec<AdminCall> {
     let topic = ConfigResource { kind: ConfigResourceType::Topic, name: EVENTS.into() };
     let retention = ConfigChange::Set("retention.ms".into(), RETENTION_MS.to_string().into());
