@@ -40,6 +40,10 @@ pub trait StateMachine: Send + 'static {
     fn node(&self) -> Option<&Node> {
         None
     }
+
+    /// Passes its entries to the audit log of the process.
+    #[doc(hidden)]
+    fn flush_audit(&mut self) {}
 }
 
 pub use crate::looks::{Look, Walk};
@@ -300,6 +304,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
     /// Performs effects, and those that follow from what was done at once, until there are none.
     fn perform(&mut self) {
         loop {
+            self.machine.flush_audit();
             let mut effects = std::mem::take(&mut self.effects);
             for effect in effects.drain(..) {
                 self.perform_one(effect);

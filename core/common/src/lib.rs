@@ -14,6 +14,8 @@ pub mod epochs;
 pub mod files;
 pub mod flaw;
 pub mod operations;
+#[doc(hidden)]
+pub mod pattern;
 pub mod probe;
 pub mod properties;
 pub mod quota;

@@ -10,7 +10,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use klamm_wire::messages::create_acls_response::AclCreationResult;
-use klamm_wire::messages::delete_acls_request::DeleteAclsFilter;
 use klamm_wire::messages::delete_acls_response::DeleteAclsFilterResult;
 use klamm_wire::messages::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
@@ -18,7 +17,7 @@ use klamm_wire::messages::{
 };
 use klamm_wire::{ErrorCode, Str};
 
-use crate::connection::Call;
+use crate::connection::{Call, filter_words};
 use crate::controller::Command;
 use crate::edge::Effects;
 use crate::flaw::Flaw;
@@ -87,7 +86,8 @@ pub(crate) fn delete(
     }
     let asked = request.filters.len();
     let filters = request.filters.iter();
-    let changes: Vec<_> = filters.map(|filter| format!("Removed ACLs matching: {}", words(filter))).collect();
+    let changes: Vec<_> =
+        filters.map(|filter| format!("Removed ACLs matching: {}", filter_words(filter))).collect();
     let (error_code, error_message) = submit(node, now, fx, call, Command::DeleteAcls(request), &changes)?;
     let refused = DeleteAclsFilterResult { error_code, error_message, ..DeleteAclsFilterResult::default() };
     Some(DeleteAclsResponse { throttle_time_ms: 0, filter_results: vec![refused; asked] }.into())
@@ -110,14 +110,4 @@ fn submit(
         Node::tell_change(fx, call, changes);
     }
     refused.map(|code| (code, None))
-}
-
-/// Which rules a filter means.
-fn words(filter: &DeleteAclsFilter) -> String {
-    let Ok(filter) = Filter::try_from(filter) else { return "an invalid filter".into() };
-    let any = || Str::from("any");
-    let operation = filter.operation.map_or_else(any, |operation| format!("{operation}").into());
-    let kind = filter.resource_type.map_or_else(any, |kind| format!("{kind}").into());
-    let (principal, name) = (filter.principal.unwrap_or_else(any), filter.name.unwrap_or_else(any));
-    format!("principal {principal}, operation {operation}, resource type {kind}, name {name}")
 }

@@ -13,9 +13,13 @@ use crate::edge::{Client, Effects, ListenerKind, Request};
 use crate::flaw::Flaw;
 use crate::node::Node;
 use crate::security::Principal;
+use crate::security::groups::Groups;
 use crate::time::Now;
 
 const PRINCIPAL_VERSION: i16 = 0;
+/// Klamm's own version, for a user with groups: the user and then each group, each behind its length. A controller that does not
+/// know it refuses the request, and so never overlooks a DENY for a group.
+const GROUPS_VERSION: i16 = -1;
 
 /// Serves the request inside as if its client had connected here; the answer goes back in an envelope of its own.
 pub(crate) fn handle(
@@ -40,9 +44,10 @@ pub(crate) fn handle(
     let principal = match request.request_principal {
         Some(principal) => decode_principal(&principal),
         // A broker that knows nothing of principals.
-        None => Some((Principal::anonymous(), false)).filter(|_| node.env.config.authorizer.is_none()),
+        None => Some((Principal::anonymous(), false, Groups::default()))
+            .filter(|_| node.env.config.authorizer.is_none()),
     };
-    let Some((principal, by_token)) = principal else {
+    let Some((principal, by_token, groups)) = principal else {
         return Some(refused_envelope(ErrorCode::PRINCIPAL_DESERIALIZATION_FAILURE));
     };
     let Some(host) = decode_host(&request.client_host_address) else {
@@ -56,6 +61,7 @@ pub(crate) fn handle(
         peer: Client { kind: ListenerKind::Broker, host, ..call.peer.clone() },
         principal,
         by_token,
+        groups,
         is_own: false,
     };
     let is_other = call.is_own || inner.principal != call.principal;
@@ -72,7 +78,16 @@ pub(crate) fn handle(
 /// Who a request is from, as envelopes carry it: a version, and `DefaultPrincipalData`.
 ///
 /// Kafka: `DefaultKafkaPrincipalBuilder.serialize`.
-pub(crate) fn encode_principal(principal: &Principal, by_token: bool) -> Bytes {
+pub(crate) fn encode_principal(principal: &Principal, by_token: bool, groups: &Groups) -> Bytes {
+    if !groups.principals().is_empty() {
+        let mut bytes = GROUPS_VERSION.to_be_bytes().to_vec();
+        for name in core::iter::once(&*principal.name).chain(groups.names()) {
+            bytes.extend(u32::try_from(name.len()).expect("it is part of a request").to_be_bytes());
+            bytes.extend(name.as_bytes());
+        }
+        return bytes.into();
+    }
+
     let Principal { kind, name } = principal.clone();
     let data = DefaultPrincipalData { r#type: kind, name, token_authenticated: by_token };
     let data = data.to_bytes(PRINCIPAL_VERSION).expect("a principal is text");
@@ -80,12 +95,24 @@ pub(crate) fn encode_principal(principal: &Principal, by_token: bool) -> Bytes {
 }
 
 /// Who it is, and whether he has logged in with a delegation token.
-fn decode_principal(bytes: &Bytes) -> Option<(Principal, bool)> {
+fn decode_principal(bytes: &Bytes) -> Option<(Principal, bool, Groups)> {
     let version = i16::from_be_bytes([*bytes.first()?, *bytes.get(1)?]);
+    if version == GROUPS_VERSION {
+        let (mut names, mut rest) = (alloc::vec::Vec::new(), &bytes[2..]);
+        while !rest.is_empty() {
+            let (length, tail) = rest.split_first_chunk()?;
+            let (name, tail) = tail.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+            names.push(core::str::from_utf8(name).ok()?);
+            rest = tail;
+        }
+        let (user, groups) = names.split_first()?;
+        return Some((Principal::user(*user), false, groups.iter().copied().collect()));
+    }
+
     // Later versions add tagged fields only.
     let version = Some(version).filter(|version| *version >= PRINCIPAL_VERSION)?.min(PRINCIPAL_VERSION);
     let data = DefaultPrincipalData::from_bytes(&bytes.slice(2..), version).ok()?;
-    Some((Principal { kind: data.r#type, name: data.name }, data.token_authenticated))
+    Some((Principal { kind: data.r#type, name: data.name }, data.token_authenticated, Groups::default()))
 }
 
 /// Where a request is from: the four or sixteen bytes of its address.
@@ -116,8 +143,12 @@ mod tests {
     fn an_envelope_says_who_asks_and_from_where() {
         for (principal, by_token) in [(Principal::anonymous(), false), (Principal::user("CN=ä:b,O=c"), true)]
         {
-            let told = encode_principal(&principal, by_token);
-            assert_eq!(decode_principal(&told), Some((principal, by_token)));
+            let told = encode_principal(&principal, by_token, &Groups::default());
+            assert_eq!(decode_principal(&told), Some((principal.clone(), by_token, Groups::default())));
+            let groups = Groups::from_iter(["a,b", "ü"]);
+            let told = encode_principal(&principal, false, &groups);
+            assert_eq!(decode_principal(&told.slice(..told.len() - 1)), None);
+            assert_eq!(decode_principal(&told), Some((principal, false, groups)));
         }
         for host in ["10.0.0.5", "2001:db8::1"] {
             assert_eq!(decode_host(&encode_host(host)).as_deref(), Some(host));

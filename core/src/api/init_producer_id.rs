@@ -200,6 +200,7 @@ mod tests {
                 peer: Client { host: "h".into(), listener: "l".into(), kind: ListenerKind::Broker },
                 principal: Principal::anonymous(),
                 by_token: false,
+                groups: Default::default(),
                 is_own: false,
             };
             Waiting::Init(call, InitProducerIdRequest::default())

@@ -57,6 +57,9 @@ pub(crate) fn handle(
     }
     let mut missing = missing(&response);
     if !missing.is_empty() {
+        for name in missing.iter().filter(|name| !node.creating.is_under_way(name)) {
+            node.connections.audit.note_creation(call, name);
+        }
         node.create_missing(now, fx, missing.clone());
         missing.retain(|name| node.creating.is_under_way(name));
     }

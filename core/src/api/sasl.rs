@@ -21,7 +21,9 @@ use crate::image::MetadataImage;
 use crate::job::Job;
 use crate::node::{Delayed, Node};
 use crate::security::Principal;
+use crate::security::audit::{Entry, Outcome};
 use crate::security::delegation::{LiveToken, TokenKey};
+use crate::security::groups::{self, Groups};
 use crate::security::sasl::{
     Credential, Exchange, Mechanism, Refusal, Scram, ShownToken, Step, Users, draw_nonce, is_password,
 };
@@ -99,6 +101,7 @@ struct Proved {
     expires_ms: Option<i64>,
     /// The delegation token it has shown.
     token: Option<Str>,
+    groups: Groups,
 }
 
 /// A client whose token says who it is, while its signature is checked.
@@ -107,6 +110,7 @@ pub(crate) struct DelayedToken {
     call: Call,
     name: Str,
     expires_ms: i64,
+    groups: Groups,
 }
 
 /// The client names a mechanism.
@@ -172,6 +176,11 @@ pub(crate) fn authenticate(
     };
     let mechanism = exchange.mechanism();
     let step = exchange.take(&request.auth_bytes, &Known::new(node, now, &call.peer));
+    let claim = node.env.config.given.get(groups::CLAIM_KEY).filter(|_| matches!(step, Ok(Step::Claimed(_))));
+    let claimed = claim.and_then(|claim| {
+        Some(Groups::of_token(crate::security::sasl::token_in(&request.auth_bytes)?, claim))
+    });
+    let groups = claimed.unwrap_or_default();
     match step {
         Ok(Step::Challenge(auth_bytes)) => {
             node.connections.set_login(id, Login::Running { exchange, is_raw, before });
@@ -180,7 +189,7 @@ pub(crate) fn authenticate(
         Ok(Step::Done { answer, name, token }) => {
             let expires_ms = token.as_ref().map(|token| token.expires_ms);
             let token = token.map(|ShownToken { id, .. }| id);
-            log_in(node, now, fx, call, Proved { name, expires_ms, token }, answer)
+            log_in(node, now, fx, call, Proved { name, expires_ms, token, groups }, answer)
         }
         Ok(Step::Negotiate(token)) => {
             node.delayed.park(call.ticket, Delayed::Negotiation(call.clone()));
@@ -193,11 +202,11 @@ pub(crate) fn authenticate(
             None
         }
         Ok(Step::Claimed(Claims { name, expires_ms, signed: None })) => {
-            let proved = Proved { name, expires_ms: Some(expires_ms), token: None };
+            let proved = Proved { name, expires_ms: Some(expires_ms), token: None, groups };
             log_in(node, now, fx, call, proved, Secret::new())
         }
         Ok(Step::Claimed(Claims { name, expires_ms, signed: Some(signed) })) => {
-            let waiting = DelayedToken { call: call.clone(), name, expires_ms };
+            let waiting = DelayedToken { call: call.clone(), name, expires_ms, groups };
             node.delayed.park(call.ticket, Delayed::Token(waiting));
             fx.push(Effect::CheckToken(call.ticket, call.peer.listener.clone(), signed));
             None
@@ -253,7 +262,7 @@ pub(crate) fn negotiated(
     };
     match name {
         Ok(name) => {
-            let proved = Proved { name, expires_ms: None, token: None };
+            let proved = Proved { name, expires_ms: None, token: None, groups: Groups::default() };
             if let Some(response) = log_in(node, now, fx, &call, proved, Secret::new()) {
                 node.answer(fx, ticket, response);
             }
@@ -280,12 +289,13 @@ pub(crate) fn token_checked(
     checked: Result<(), &'static str>,
 ) {
     // Whoever has gone meanwhile waits for nothing.
-    let Some(Delayed::Token(DelayedToken { call, name, expires_ms })) = node.delayed.take(ticket) else {
+    let Some(Delayed::Token(DelayedToken { call, name, expires_ms, groups })) = node.delayed.take(ticket)
+    else {
         return;
     };
     let response = match (checked, node.connections.login(ticket.connection).cloned()) {
         (Ok(()), _) => {
-            let proved = Proved { name, expires_ms: Some(expires_ms), token: None };
+            let proved = Proved { name, expires_ms: Some(expires_ms), token: None, groups };
             log_in(node, now, fx, &call, proved, Secret::new())
         }
         (Err(reason), Some(Login::Running { is_raw, before, .. })) => {
@@ -308,7 +318,7 @@ fn log_in(
     now: Now,
     fx: &mut Effects,
     call: &Call,
-    Proved { name, expires_ms, token }: Proved,
+    Proved { name, expires_ms, token, groups }: Proved,
     auth_bytes: Secret,
 ) -> Option<Response> {
     let id = call.ticket.connection;
@@ -343,7 +353,7 @@ fn log_in(
     let until = lifetime_ms.map(|lifetime_ms| now.monotonic.after_ms(lifetime_ms));
     let session_lifetime_ms = lifetime_ms.unwrap_or_default();
     let session = Session { mechanism, began: now.monotonic, until, by_token: token.is_some() };
-    node.connections.log_in(id, principal, session);
+    node.connections.log_in(id, principal, groups, session);
     if before.is_none() {
         fx.push(Effect::Admit(id, Admission::Everything));
     }
@@ -369,6 +379,12 @@ fn refuse(
     response: Option<Response>,
 ) {
     let (host, listener) = (call.peer.host.clone(), call.peer.listener.clone());
+    node.connections.audit.note_unless_change(call, |entry| Entry {
+        principal: name.as_ref().map(|name| format!("User:{name}").into()).unwrap_or_default(),
+        outcome: Outcome::Denied,
+        reason: reason.into(),
+        ..entry
+    });
     fx.push(Effect::Observe(Event::LoginRefused { name, host, listener, reason }));
     node.connections.set_login(call.ticket.connection, Login::Refused);
     let delay_ms = node.env.config.sasl.failed_delay_ms;

@@ -300,6 +300,20 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
     fixed("kafka.metrics.polling.interval.secs", Int, "10", Ignored(NO_REPORTERS)),
     fixed("kafka.metrics.reporters", List, "", Ignored(NO_REPORTERS)),
     fixed(
+        "klamm.audit.client.config",
+        String,
+        "",
+        Read("A file with the client properties for the audit topic; empty for the node's own."),
+    ),
+    fixed("klamm.audit.file", String, "", Read("The file of the audit log; empty for none.")),
+    fixed("klamm.audit.topic", String, "", Read("The topic of the audit log; empty for none.")),
+    fixed(
+        "klamm.groups.claim.name",
+        String,
+        "",
+        Read("The claim of an OAuth token that lists its user's groups."),
+    ),
+    fixed(
         "klamm.journal.bytes",
         Long,
         "268435456",

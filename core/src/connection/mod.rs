@@ -4,6 +4,8 @@
 //! so that a producer with several batches in flight shares syncs; every other request waits for its turn.
 //! Replies leave in the order of the requests whatever finishes first.
 
+mod audit;
+mod changes;
 mod envelope;
 mod login;
 
@@ -16,11 +18,13 @@ use crate::config::Config;
 use crate::edge::{Channel, Client, CloseReason, ConnId, Effect, Effects, ListenerKind, Reply, Request};
 use crate::figures::{Aside, RequestKind, RequestTable};
 use crate::security::Principal;
+use crate::security::groups::Groups;
 use crate::sorted::SortedMap;
 use crate::time::Timestamp;
 
 pub use crate::types::Ticket;
 use crate::types::fetching_replica;
+pub(crate) use changes::{filter_words, resource_name};
 pub(crate) use envelope::{Enclosed, FRAME_SIZE, refused_envelope};
 pub(crate) use login::{Login, Session};
 
@@ -36,6 +40,8 @@ pub(crate) struct Call {
     pub(crate) principal: Principal,
     /// He has logged in with a delegation token.
     pub(crate) by_token: bool,
+    /// From the claims of its OAuth token.
+    pub(crate) groups: Groups,
     /// This node asks itself, and may do everything.
     pub(crate) is_own: bool,
 }
@@ -79,6 +85,7 @@ pub(crate) enum Ending {
 struct Connection {
     peer: Client,
     principal: Principal,
+    groups: Groups,
     /// `None` where nobody has to log in.
     login: Option<Login>,
     /// The channel it serves, if the other end is this node itself.
@@ -115,6 +122,7 @@ pub(crate) struct Connections {
     pub(crate) now: Timestamp,
     /// How long requests took.
     pub(crate) times: Aside<RequestTable>,
+    pub(crate) audit: Aside<audit::Audit>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -133,6 +141,12 @@ impl Runnable {
 }
 
 impl Connections {
+    pub(crate) fn new(config: &Config) -> Self {
+        let mut connections = Self::default();
+        *connections.audit = audit::Audit::new(config);
+        connections
+    }
+
     /// A client has connected, and may have to log in.
     pub(crate) fn opened(&mut self, now: Timestamp, id: ConnId, peer: Client, needs_login: bool) {
         self.open(now, id, peer, None, needs_login.then_some(Login::Awaited));
@@ -147,8 +161,18 @@ impl Connections {
         let (slots, waiting) = (VecDeque::new(), VecDeque::new());
         let principal = Principal::anonymous();
         let is_muted = false;
-        let connection =
-            Connection { peer, principal, login, own, first: 0, slots, waiting, is_muted, last_active: now };
+        let connection = Connection {
+            peer,
+            principal,
+            groups: Groups::default(),
+            login,
+            own,
+            first: 0,
+            slots,
+            waiting,
+            is_muted,
+            last_active: now,
+        };
         let replaced = self.open.insert(id, connection);
         assert!(replaced.is_none(), "{id:?} was opened twice");
     }
@@ -174,6 +198,7 @@ impl Connections {
 
     /// A client is gone; returns whether it was known. What it waited for is answered into the void.
     pub(crate) fn closed(&mut self, id: ConnId) -> bool {
+        self.audit.on_closed(id);
         self.open.remove(&id).is_some()
     }
 
@@ -222,6 +247,7 @@ impl Connections {
                 peer: connection.peer.clone(),
                 principal: connection.principal.clone(),
                 by_token: matches!(&connection.login, Some(Login::In(session)) if session.by_token),
+                groups: connection.groups.clone(),
                 is_own: connection.own.is_some(),
             };
             return Some((call, request));
@@ -237,6 +263,9 @@ impl Connections {
             .expect("the number of open requests fits into memory");
         let slot = connection.slots.get_mut(index).expect("a ticket names a request that was started");
         assert!(slot.answer.is_none(), "{ticket:?} was answered twice");
+        if let Ending::Response(response) = &answer {
+            self.audit.end(ticket, response);
+        }
         slot.answer = Some(match (&slot.enclosed, answer) {
             (Some(enclosed), Ending::Response(response)) => {
                 Ending::Response(envelope::enclose(enclosed, &response))
@@ -295,9 +324,10 @@ impl Connections {
     }
 
     /// Somebody is in.
-    pub(crate) fn log_in(&mut self, id: ConnId, principal: Principal, session: Session) {
+    pub(crate) fn log_in(&mut self, id: ConnId, principal: Principal, groups: Groups, session: Session) {
         if let Some(connection) = self.open.get_mut(&id) {
             connection.principal = principal;
+            connection.groups = groups;
             connection.login = Some(Login::In(session));
         }
     }
@@ -353,7 +383,7 @@ impl Connections {
 
     /// Closes a connection from this side.
     pub(crate) fn close(&mut self, fx: &mut Effects, id: ConnId, reason: CloseReason) {
-        if self.open.remove(&id).is_some() {
+        if self.closed(id) {
             fx.push(Effect::Close(id, reason));
         }
     }
@@ -361,6 +391,7 @@ impl Connections {
     /// Closes every connection.
     pub(crate) fn close_all(&mut self, fx: &mut Effects, reason: CloseReason) {
         while let Some((id, connection)) = self.open.pop_first() {
+            self.audit.on_closed(id);
             if connection.own.is_none() {
                 fx.push(Effect::Close(id, reason));
             }

@@ -55,7 +55,7 @@ pub(crate) use answers::GroupAnswer;
 pub(crate) use classic::Parked;
 pub use consumer::topic_pattern_fault;
 pub(crate) use consumer::{
-    DescribeConsumers, Heartbeat, compile_anywhere, compile_for_ids, heartbeat_refusal, undescribed_consumers,
+    DescribeConsumers, Heartbeat, compile_for_ids, heartbeat_refusal, undescribed_consumers,
 };
 pub(crate) use expiry::DeletedTopic;
 pub(crate) use join::Join;

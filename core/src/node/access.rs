@@ -16,6 +16,8 @@ use crate::image::MetadataImage;
 use crate::node::{Delayed, Node};
 use crate::security::Principal;
 use crate::security::acl::{Asker, Host, Operation, ResourceType};
+use crate::security::audit::{Entry, Outcome};
+use crate::security::groups::Groups;
 use crate::sorted::{SortedMap, SortedSet};
 use crate::time::Timestamp;
 use crate::timer::Timer;
@@ -53,7 +55,7 @@ pub(crate) struct Access {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Known {
     /// As the connection says it: a request in an envelope may come from somebody else.
-    client: (Principal, Str),
+    client: (Principal, Str, Groups),
     asker: Asker,
     topics: SortedMap<Str, Rights>,
 }
@@ -117,9 +119,9 @@ impl Access {
         (operation, resource_type, name): (Operation, ResourceType, &str),
     ) -> bool {
         let Some(authorizer) = &config.authorizer else { return true };
-        let client = (&call.principal, &call.peer.host);
+        let client = (&call.principal, &call.peer.host, &call.groups);
         let known = self.known.entry(call.ticket.connection).or_insert_with(|| Known::of(call));
-        if (&known.client.0, &known.client.1) != client {
+        if (&known.client.0, &known.client.1, &known.client.2) != client {
             *known = Known::of(call);
         }
         let bit = 1 << operation.code();
@@ -134,8 +136,12 @@ impl Access {
             return false;
         }
         let acls = image.acls();
-        let decision =
-            authorizer.decide_with(config.flaw, acls, &known.asker, operation, resource_type, name);
+        let decision = authorizer.decide_in_groups(
+            config.flaw,
+            acls,
+            (&known.asker, &call.groups),
+            (operation, resource_type, name),
+        );
         if resource_type == ResourceType::Topic {
             if known.topics.len() >= REMEMBERED_MAX {
                 known.topics.clear();
@@ -150,7 +156,7 @@ impl Access {
 
 impl Known {
     fn of(call: &Call) -> Self {
-        let client = (call.principal.clone(), call.peer.host.clone());
+        let client = (call.principal.clone(), call.peer.host.clone(), call.groups.clone());
         Self { client, asker: asker_of(call), topics: SortedMap::new() }
     }
 }
@@ -184,14 +190,26 @@ impl Node {
         resource_type: ResourceType,
         name: &str,
     ) -> bool {
+        self.permits_member((asker, &Groups::default()), (operation, resource_type, name))
+    }
+
+    /// The same for a member of groups.
+    #[doc(hidden)]
+    pub fn permits_member(&self, member: (&Asker, &Groups), action: (Operation, ResourceType, &str)) -> bool {
         let Some(authorizer) = &self.env.config.authorizer else { return true };
-        (self.access.is_loaded || authorizer.super_users.contains(&asker.principal))
-            && authorizer.decide(self.env.image.acls(), asker, operation, resource_type, name).is_allowed()
+        (self.access.is_loaded || authorizer.super_users.contains(&member.0.principal))
+            && authorizer.decide_in_groups(None, self.env.image.acls(), member, action).is_allowed()
+    }
+
+    /// Removes the entries for the audit log, and the number of those that found no room since the last call.
+    #[doc(hidden)]
+    pub fn take_audit(&mut self) -> (alloc::vec::Vec<Entry>, u64) {
+        self.connections.audit.take()
     }
 
     /// Whose rights count; `None` where everybody has all.
-    pub(crate) fn asker(&self, call: &Call) -> Option<Asker> {
-        self.has_access_control(call).then(|| asker_of(call))
+    pub(crate) fn asker(&self, call: &Call) -> Option<(Asker, Groups)> {
+        self.has_access_control(call).then(|| (asker_of(call), call.groups.clone()))
     }
 
     /// Whether somebody may do this. Nobody is told of a refusal: it was not asked for.
@@ -211,7 +229,12 @@ impl Node {
             let (flaw, asker) = (self.env.config.flaw, asker_of(call));
             return (is_known || authorizer.super_users.contains(&call.principal))
                 && authorizer
-                    .decide_with(flaw, image.acls(), &asker, operation, resource_type, name)
+                    .decide_in_groups(
+                        flaw,
+                        image.acls(),
+                        (&asker, &call.groups),
+                        (operation, resource_type, name),
+                    )
                     .is_allowed();
         }
         !self.has_access_control(call)
@@ -229,6 +252,12 @@ impl Node {
     ) -> bool {
         let may = self.sees(call, operation, resource_type, name);
         if !may {
+            self.connections.audit.note_unless_change(call, |entry| Entry {
+                resource: crate::connection::resource_name(resource_type, name),
+                outcome: Outcome::Denied,
+                reason: format!("{operation} is not allowed").into(),
+                ..entry
+            });
             let denial = (asker_of(call), operation, resource_type, Str::from(name));
             if let Some(untold) = self.access.denials.take_in(self.last, denial) {
                 fx.push(Effect::Observe(Event::AccessDenied {
@@ -259,7 +288,10 @@ impl Node {
     pub(crate) fn may_write_somewhere(&self, call: &Call) -> bool {
         let Some(authorizer) = &self.env.config.authorizer else { return true };
         let acls = self.env.image.acls();
-        authorizer.decide_for_any(acls, &asker_of(call), Operation::Write, ResourceType::Topic)
+        core::iter::once(&call.principal).chain(call.groups.principals()).any(|principal| {
+            let asker = Asker { principal: principal.clone(), ..asker_of(call) };
+            authorizer.decide_for_any(acls, &asker, Operation::Write, ResourceType::Topic)
+        })
     }
 
     /// A record is in the image.

@@ -65,7 +65,11 @@ impl Node {
             }
             let envelope = EnvelopeRequest {
                 request_data: entry.content.clone(),
-                request_principal: Some(api::encode_principal(&entry.call.principal, entry.call.by_token)),
+                request_principal: Some(api::encode_principal(
+                    &entry.call.principal,
+                    entry.call.by_token,
+                    &entry.call.groups,
+                )),
                 client_host_address: api::encode_host(&entry.call.peer.host),
             };
             let asked = PeerCall::Forwarded(ticket);

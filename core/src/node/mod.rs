@@ -238,6 +238,7 @@ impl Node {
     pub fn new(config: Config, seed: u64) -> Self {
         let directories = (0..config.log_dirs).map(Directory::new).collect();
         let tail = TailMemory::new(config.tail_memory_bytes);
+        let connections = Connections::new(&config);
         Self {
             loggers: Loggers::new(config.log_level),
             phase: Phase::New,
@@ -258,7 +259,7 @@ impl Node {
                 timers: Timers::default(),
                 tail,
             },
-            connections: Connections::default(),
+            connections,
             delayed: DelayedTable::default(),
             sessions: FetchSessions::default(),
             directories,
@@ -562,6 +563,7 @@ impl Node {
             return self.close_connection(fx, call.ticket.connection, reason);
         }
         self.meter(fx, call, &request.body);
+        self.connections.audit.begin(call, &request.body, &self.env.image);
         if !matches!(
             call.api_key,
             klamm_wire::ApiKey::AlterConfigs | klamm_wire::ApiKey::IncrementalAlterConfigs

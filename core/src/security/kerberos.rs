@@ -10,8 +10,8 @@ use core::hash::{Hash, Hasher};
 use klamm_wire::Str;
 use regex::bytes::Regex;
 
-use super::certificate_names::{replace, replace_first};
-use crate::group::compile_anywhere;
+use klamm_common::pattern::compile_anywhere;
+use klamm_common::security::{replace, replace_first};
 
 /// Which clients of Kerberos are let in, and under which names.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

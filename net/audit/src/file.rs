@@ -5,7 +5,8 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 /// The file that is written to, and those before it.
-pub(super) struct RotatingFile {
+#[derive(Debug)]
+pub struct RotatingFile {
     path: PathBuf,
     file: File,
     /// As far as it was written here: others may have cut it.
@@ -20,7 +21,7 @@ impl RotatingFile {
     ///
     /// # Errors
     /// It cannot be opened.
-    pub(super) fn open(path: &Path, length_max: u64, count_max: u16) -> io::Result<Self> {
+    pub fn open(path: &Path, length_max: u64, count_max: u16) -> io::Result<Self> {
         if let Some(directory) = path.parent() {
             fs::create_dir_all(directory)?;
         }
@@ -33,7 +34,7 @@ impl RotatingFile {
     ///
     /// # Errors
     /// The disk takes nothing.
-    pub(super) fn write(&mut self, line: &[u8]) -> io::Result<()> {
+    pub fn write(&mut self, line: &[u8]) -> io::Result<()> {
         if self.length > 0 && self.length + line.len() as u64 > self.length_max {
             // If that fails, a file that is too long is better than no log.
             let _ = self.begin_anew();

@@ -77,6 +77,15 @@ impl Bearer {
         }))
     }
 
+    /// One token, which is not replaced before it has long expired.
+    pub(crate) fn fixed(token: Secret) -> Self {
+        const DAY_MS: i64 = 86_400_000;
+        let (bearer, ends_at_ms) = (Self::new(TokenSource::File("".into())), end_of(&token));
+        bearer.0.state().token =
+            Some(Held { token, refresh_at_ms: ends_at_ms.unwrap_or(0).saturating_add(DAY_MS), ends_at_ms });
+        bearer
+    }
+
     /// The token to authenticate with, followed by the configured SASL extensions.
     ///
     /// # Errors

@@ -418,6 +418,14 @@ impl StateMachine for klamm_core::node::Node {
     fn node(&self) -> Option<&klamm_core::node::Node> {
         Some(self)
     }
+
+    fn flush_audit(&mut self) {
+        if let Some(log) = klamm_audit::installed() {
+            let (entries, dropped) = self.take_audit();
+            entries.into_iter().for_each(|entry| log.record(entry));
+            log.count_dropped(dropped);
+        }
+    }
 }
 
 /// Erases the type of a future. Without this, the compiler cannot prove that callers of [`Server::bind`] are `Send`.

@@ -9,7 +9,7 @@ use core::hash::{Hash, Hasher};
 use klamm_wire::Str;
 use regex::bytes::{Captures, Regex};
 
-use crate::group::compile_anywhere;
+use crate::pattern::compile_anywhere;
 
 /// Rules in the order in which they are tried. Compared by their text.
 ///
@@ -141,7 +141,7 @@ fn until_slash(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Java's `String.replaceAll`: an empty match right behind another one counts, too.
-pub(super) fn replace(pattern: &Regex, replacement: &str, text: &str) -> String {
+pub fn replace(pattern: &Regex, replacement: &str, text: &str) -> String {
     let mut replaced = Vec::new();
     let (mut copied, mut from) = (0, 0);
     while let Some(found) = pattern.captures_at(text.as_bytes(), from) {
@@ -161,7 +161,7 @@ pub(super) fn replace(pattern: &Regex, replacement: &str, text: &str) -> String 
 }
 
 /// Java's `String.replaceFirst`.
-pub(super) fn replace_first(pattern: &Regex, replacement: &str, text: &str) -> String {
+pub fn replace_first(pattern: &Regex, replacement: &str, text: &str) -> String {
     let Some(found) = pattern.captures(text.as_bytes()) else { return text.into() };
     let whole = found.get(0).expect("the whole match");
     let mut replaced = Vec::from(&text.as_bytes()[..whole.start()]);

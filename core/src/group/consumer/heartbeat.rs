@@ -21,6 +21,7 @@ use crate::group::draft::Refusal;
 use crate::group::records::Record;
 use crate::group::shard::{GroupShard, Soft, nothing};
 use crate::security::acl::Asker;
+use crate::security::groups::Groups;
 use crate::sorted::SortedMap;
 
 /// First version whose members make their ids themselves (KIP-1082), and may subscribe by a regular expression.
@@ -33,7 +34,7 @@ pub(crate) struct Heartbeat {
     pub(crate) client_id: Str,
     pub(crate) client_host: Str,
     /// Whose rights decide which topics a regular expression stands for; `None` where everybody has all.
-    pub(crate) asker: Option<Asker>,
+    pub(crate) asker: Option<(Asker, Groups)>,
     pub(crate) request: ConsumerGroupHeartbeatRequest,
 }
 

@@ -50,8 +50,8 @@ use crate::types::Offset;
 pub(crate) use admin::{DescribeConsumers, undescribed_consumers};
 pub(crate) use assignor::{Candidate, uniform};
 pub(crate) use heartbeat::{Heartbeat, heartbeat_refusal};
+pub(crate) use pattern::compile_for_ids;
 pub use pattern::topic_pattern_fault;
-pub(crate) use pattern::{compile_anywhere, compile_for_ids};
 pub(crate) use records::{Change, EPOCH_MAX, GroupEpoch, TargetEpoch};
 
 /// In a heartbeat: the member joins, or joins again with nothing.

@@ -7,14 +7,12 @@ use alloc::borrow::ToOwned as _;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
+use klamm_common::pattern::{COMPILED_BYTES_MAX, unquoted};
 use klamm_wire::Str;
 use regex::bytes::{Regex, RegexBuilder};
 
 use crate::image::MetadataImage;
 use crate::sorted::SortedSet;
-
-/// The most a compiled expression may take, in bytes.
-const COMPILED_BYTES_MAX: usize = 1 << 20;
 
 /// The expression, if it is one. It has to match whole names.
 pub(super) fn compile(pattern: &str) -> Option<Regex> {
@@ -36,14 +34,6 @@ pub(crate) fn compile_for_ids(pattern: &str) -> Option<Regex> {
     build(pattern, true).or_else(|_| build(pattern, false)).ok()
 }
 
-/// The expression for any part of a text, with its groups.
-pub(crate) fn compile_anywhere(pattern: &str) -> Option<Regex> {
-    let pattern = unquoted(pattern);
-    let build =
-        |unicode| RegexBuilder::new(&pattern).unicode(unicode).size_limit(COMPILED_BYTES_MAX).build().ok();
-    build(true).or_else(|| build(false))
-}
-
 fn build(pattern: &str, unicode: bool) -> Result<Regex, regex::Error> {
     let pattern = unquoted(pattern);
     let build =
@@ -58,25 +48,6 @@ pub(super) fn matching(pattern: &str, image: &MetadataImage) -> SortedSet<Str> {
     let Some(regex) = compile(pattern) else { return SortedSet::new() };
     let names = image.topics().map(|topic| &topic.name);
     names.filter(|name| regex.is_match(name.as_bytes())).cloned().collect()
-}
-
-/// The same expression without `\Q...\E`, which Java's `Pattern.quote` writes around what is meant as it stands.
-fn unquoted(pattern: &str) -> String {
-    let (mut plain, mut rest) = (String::new(), pattern);
-    while let Some((before, escaped)) = rest.split_once('\\') {
-        plain.push_str(before);
-        if let Some(quoted) = escaped.strip_prefix('Q') {
-            let (literal, behind) = quoted.split_once("\\E").unwrap_or((quoted, ""));
-            plain.push_str(&regex::escape(literal));
-            rest = behind;
-        } else {
-            let length = escaped.chars().next().map_or(0, char::len_utf8);
-            plain.push('\\');
-            plain.push_str(&escaped[..length]);
-            rest = &escaped[length..];
-        }
-    }
-    plain + rest
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use crate::group::classic::Group;
 use crate::group::draft::{Draft, Refusal};
 use crate::group::records::Record;
 use crate::security::acl::{Asker, Operation, ResourceType};
+use crate::security::groups::Groups;
 use crate::sorted::SortedSet;
 use crate::timer::Timer;
 
@@ -25,7 +26,7 @@ pub(super) struct ConsumerTurn<'a, 'c> {
     pub(super) group: Cow<'a, ConsumerGroup>,
     pub(super) cx: &'a mut Cx<'c>,
     /// Who is heard, where not everybody may see every topic.
-    pub(super) asker: Option<Asker>,
+    pub(super) asker: Option<(Asker, Groups)>,
     draft: Draft,
     /// What the group goes on as, if it has ended as one of the consumer protocol.
     classic: Option<Group>,
@@ -193,10 +194,12 @@ impl<'a, 'c> ConsumerTurn<'a, 'c> {
         let Some(authorizer) = &self.cx.config.authorizer else { return };
         let known = self.group.regexes.get(pattern);
         topics.retain(|topic| match &self.asker {
-            Some(asker) => {
+            Some((asker, groups)) => {
                 let (flaw, acls) = (self.cx.config.flaw, self.cx.image.acls());
                 let kind = ResourceType::Topic;
-                authorizer.decide_with(flaw, acls, asker, Operation::Describe, kind, topic).is_allowed()
+                authorizer
+                    .decide_in_groups(flaw, acls, (asker, groups), (Operation::Describe, kind, topic))
+                    .is_allowed()
             }
             None => known.is_some_and(|known| known.topics.contains(topic)),
         });

@@ -22,6 +22,7 @@ fn who_looks_for_a_coordinator_waits_for_the_offsets_topic() {
             peer: Client { host: "h".into(), listener: "PLAINTEXT".into(), kind: ListenerKind::Broker },
             principal: Principal::anonymous(),
             by_token: false,
+            groups: Default::default(),
             is_own: false,
         };
         (call, FindKeys { key_type: 0, keys: vec![GROUP.into()] })

@@ -29,7 +29,7 @@ use crate::config::properties::Properties;
 use crate::config::tokens::{self, Tokens};
 
 /// Keys that count here.
-const KNOWN: [&str; 50] = [
+const KNOWN: [&str; 51] = [
     "acks",
     "allow.auto.create.topics",
     "auto.commit.interval.ms",
@@ -53,6 +53,7 @@ const KNOWN: [&str; 50] = [
     "group.protocol",
     "heartbeat.interval.ms",
     "isolation.level",
+    "klamm.services",
     "linger.ms",
     "max.block.ms",
     "max.in.flight.requests.per.connection",
@@ -216,6 +217,13 @@ impl ClientProperties {
         }
         let get = |key: &str| self.get(key).map(Into::into);
         self.tokens.bearer(get, self.module()?.as_ref()).map(Some)
+    }
+
+    /// The same settings, with which OAUTHBEARER presents this token.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_token(self, token: Secret) -> Self {
+        Self { tokens: Tokens::fixed(token), ..self }
     }
 
     /// Where the tickets come from that the client logs in with, if it does so by Kerberos.

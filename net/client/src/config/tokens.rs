@@ -47,6 +47,12 @@ impl Tokens {
         let options = TokenOptions::read_for_client(&get, module).map_err(wrong)?;
         Ok(Arc::clone(self.0.get_or_init(|| Arc::new(Bearer::with_options(source, options)))))
     }
+
+    pub(crate) fn fixed(token: Secret) -> Self {
+        let tokens = Self::default();
+        tokens.0.get_or_init(|| Arc::new(Bearer::fixed(token)));
+        tokens
+    }
 }
 
 /// The token to begin with. Newer ones are told to the client while it runs.

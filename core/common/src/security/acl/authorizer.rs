@@ -7,6 +7,7 @@ use klamm_wire::Str;
 use super::{Acl, Acls, Host, Operation, PatternType, Permission, ResourceType};
 use crate::flaw::{self, Flaw};
 use crate::security::Principal;
+use crate::security::groups::Groups;
 
 /// What the configuration says about access; the rest stands in rules.
 ///
@@ -111,6 +112,30 @@ impl Authorizer {
             None if has_rules => Decision::NotAllowed,
             None => Decision::NoAcl { allowed: self.allow_if_no_acl },
         }
+    }
+
+    /// The decision for a member of groups. A DENY for the user or for any group wins, and otherwise any ALLOW.
+    #[doc(hidden)]
+    pub fn decide_in_groups<'a>(
+        &self,
+        flaw: Option<Flaw>,
+        acls: &'a Acls,
+        (asker, groups): (&Asker, &Groups),
+        (operation, resource_type, name): (Operation, ResourceType, &str),
+    ) -> Decision<'a> {
+        let rank = |decision: Decision<'_>| match decision {
+            Decision::SuperUser => 3,
+            Decision::Denied(_) => 2,
+            Decision::Allowed(_) => 1,
+            Decision::NotAllowed | Decision::NoAcl { .. } => 0,
+        };
+
+        let own = self.decide_with(flaw, acls, asker, operation, resource_type, name);
+        groups.principals().iter().fold(own, |strongest, group| {
+            let member = Asker { principal: group.clone(), host: asker.host.clone() };
+            let decision = self.decide_with(flaw, acls, &member, operation, resource_type, name);
+            if rank(decision) > rank(strongest) { decision } else { strongest }
+        })
     }
 
     /// Whether somebody may do this with at least one resource of the type, though it need not exist.

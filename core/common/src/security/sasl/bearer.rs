@@ -49,6 +49,11 @@ pub(super) fn read(message: &[u8]) -> Result<(&str, Option<&str>), &'static str>
     }
 }
 
+/// The token in a client's first message.
+pub fn token_in(message: &[u8]) -> Option<&str> {
+    read(message).ok().map(|(token, _)| token)
+}
+
 /// Whether a text has the syntax of a bearer token. Source: RFC 6750, section 2.1.
 #[must_use]
 pub fn is_bearer_token(token: &str) -> bool {

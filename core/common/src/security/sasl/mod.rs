@@ -17,6 +17,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::rng::Rng;
 
+#[doc(hidden)]
+pub use bearer::token_in;
 pub use bearer::{is_bearer_token, is_extension};
 pub use client::{
     AUTHENTICATE_VERSION, Credentials, HANDSHAKE_VERSION, Login, LoginError, Next, SaltedPasswords,
