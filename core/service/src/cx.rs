@@ -61,7 +61,7 @@ impl<C> Environment<C> {
     /// The context for one input, or for the creation of the service.
     pub fn cx<'a>(&'a mut self, now: Now, store: &'a mut dyn Store) -> Cx<'a, C> {
         let Self { instance, rng, last_id, effects } = self;
-        Cx { now, rng, store, instance, effects, last_id }
+        Cx { now, rng, store, instance, effects, acls: None, last_id }
     }
 
     /// The id for an incoming request.
@@ -93,6 +93,9 @@ pub struct Cx<'a, C> {
     pub instance: &'a Instance,
     /// The effects for the host to perform. The methods below append to it.
     pub effects: &'a mut Vec<Effect<C>>,
+    /// The cluster's ACLs, if they govern this service.
+    #[doc(hidden)]
+    pub acls: Option<crate::access::AclView>,
     last_id: &'a mut u64,
 }
 

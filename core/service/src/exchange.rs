@@ -100,13 +100,16 @@ pub struct RequestHead {
     pub caller: Caller,
     /// Outgoing only: the time from the effect to the head of the response. 30 s by default.
     pub timeout: Duration,
+    /// Outgoing only: the host adds the service's own credentials, unless there is an `Authorization` header.
+    #[doc(hidden)]
+    pub is_signed: bool,
 }
 
 impl RequestHead {
     /// A request without headers, from an anonymous caller.
     pub fn new(method: Method, uri: Uri) -> Self {
         let timeout = Duration::from_secs(30);
-        Self { method, uri, headers: HeaderMap::new(), caller: Caller::default(), timeout }
+        Self { method, uri, headers: HeaderMap::new(), caller: Caller::default(), timeout, is_signed: false }
     }
 
     /// Adds a header.
@@ -193,6 +196,11 @@ pub struct Caller {
     pub proof: Option<Proof>,
     /// The address of the connection's other end, for ACLs.
     pub address: Option<IpAddr>,
+    /// Whose ACLs apply, if the cluster's users govern this service.
+    #[doc(hidden)]
+    pub actor: Option<klamm_access::Actor>,
+    /// The credentials that Kafka has accepted for the actor.
+    pub(crate) verified: Option<Credentials>,
 }
 
 /// The credentials in a request.
@@ -211,6 +219,9 @@ impl Caller {
     /// The caller's credentials for Kafka: a password with `password_mechanism` (PLAIN or SCRAM), a token with OAUTHBEARER.
     /// `None` if the caller has presented neither, or `password_mechanism` takes no password.
     pub fn credentials(&self, password_mechanism: Mechanism) -> Option<Credentials> {
+        if self.actor.is_some() {
+            return self.verified.clone();
+        }
         let (mechanism, username, password) = match (self.proof.as_ref()?, password_mechanism) {
             (Proof::Password(name, password), Mechanism::Plain | Mechanism::Scram(_)) => {
                 (password_mechanism, name.clone(), password.clone())

@@ -93,6 +93,8 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod access;
 mod client;
 mod collector;
 pub mod config;
@@ -161,6 +163,12 @@ pub trait Service: Clone + Debug + Send + 'static {
 
     /// Reports the current metrics. The host calls it between two inputs.
     fn metrics(&self, _into: &mut Metrics) {}
+
+    /// What a request needs. With `authentication.method=CLUSTER`, the host refuses a request for which this is `None`.
+    #[doc(hidden)]
+    fn access(&self, _request: &RequestHead) -> Option<access::RouteAccess> {
+        None
+    }
 
     /// Chooses the task for an authenticated request, among `tasks` of them.
     fn route(_request: &RequestHead, _tasks: usize) -> Route {

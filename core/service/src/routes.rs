@@ -33,6 +33,17 @@ impl<T: 'static> RouteEntry for (&'static str, &'static str, T) {
     }
 }
 
+/// The same, with the permission that the request needs before the rest.
+impl<P: 'static, T: 'static> RouteEntry for (&'static str, &'static str, P, T) {
+    fn method(&self) -> &'static str {
+        self.0
+    }
+
+    fn path(&self) -> &'static str {
+        self.1
+    }
+}
+
 /// Why a request has no endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RouteError {

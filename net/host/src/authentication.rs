@@ -3,11 +3,8 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD_PAD_INDIFFERENT;
 use hyper::HeaderMap;
 use hyper::header::{AUTHORIZATION, HeaderValue};
-use klamm_common::security::sasl::is_bearer_token;
 use klamm_common::security::tokens::Signed;
 use klamm_net_client::config::SettingsError;
 use klamm_net_client::tokens::KeyStore;
@@ -67,7 +64,12 @@ impl Authenticator {
         subject: Option<&Str>,
     ) -> Result<Caller, Denied> {
         let mut caller = Caller::default();
-        if !self.requires_credentials() || self.is_skipped(path) {
+        // The gate decides. A certificate never stands in for credentials that are malformed.
+        if self.settings.is_by_cluster() && headers.contains_key(AUTHORIZATION) {
+            caller.proof = parse(headers);
+            return Ok(caller);
+        }
+        if self.settings.is_by_cluster() || !self.requires_credentials() || self.is_skipped(path) {
             caller.principal = subject.cloned().map(Principal::user);
             caller.proof = subject.map(|_| Proof::Certificate);
             return Ok(caller);
@@ -97,7 +99,12 @@ impl Authenticator {
     }
 
     pub(crate) fn requires_credentials(&self) -> bool {
-        self.verifies() || self.settings.pass_through
+        self.settings.is_on() || self.settings.pass_through
+    }
+
+    /// Whether only the gate can tell if a caller may read `/metrics`.
+    pub(crate) fn leaves_metrics_to_gate(&self) -> bool {
+        self.settings.access.is_some() && !self.verifies() && !self.is_skipped("/metrics")
     }
 
     fn verifies(&self) -> bool {
@@ -135,22 +142,9 @@ fn verify<'a, P: Platform>(
     Box::pin(keys.verify(platform, signed))
 }
 
-/// The credentials in the only `Authorization` header. Source: RFC 7617, RFC 6750.
-fn parse(headers: &HeaderMap) -> Option<Proof> {
+/// The credentials in the only `Authorization` header.
+pub(crate) fn parse(headers: &HeaderMap) -> Option<Proof> {
     let mut values = headers.get_all(AUTHORIZATION).iter();
     let (Some(value), None) = (values.next(), values.next()) else { return None };
-    let (scheme, text) = value.to_str().ok()?.split_once(' ')?;
-    let text = text.trim();
-    if scheme.eq_ignore_ascii_case("bearer") {
-        return is_bearer_token(text).then(|| Proof::Token(text.into()));
-    }
-    let bytes =
-        STANDARD_PAD_INDIFFERENT.decode(text).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
-    // Older clients send ISO 8859-1.
-    let text = String::from_utf8(bytes)
-        .unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect());
-    // NUL separates the fields of SASL PLAIN, in which these credentials may be passed on.
-    let (name, password) =
-        text.split_once(':').filter(|(name, _)| !name.is_empty() && !text.contains('\0'))?;
-    Some(Proof::Password(name.into(), password.into()))
+    klamm_service::access::parse_authorization(value)
 }

@@ -98,7 +98,12 @@ impl Performer {
             Effect::Message(task, message) => {
                 self.inboxes[task].send(Mail::Message(self.index, message));
             }
-            Effect::Observe(event) => log(&self.shared.name, self.index, &event),
+            Effect::Observe(event) => {
+                match self.shared.audit.as_ref().zip(klamm_service::access::entry_in(&event)) {
+                    Some((audit, entry)) => audit.record(entry),
+                    None => log(&self.shared.name, self.index, &event),
+                }
+            }
             Effect::Halt(Halt::Done) => return Err(Ended::Done),
             Effect::Halt(Halt::Failed(reason)) => {
                 return Err(Ended::Failed(Error::Failed(reason.to_string())));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use hyper::{Response, StatusCode};
-use klamm_net_client::http::Client;
 use klamm_service::{Body, CloseReason, ExchangeId, HttpEffect, HttpInput, RequestHead};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
@@ -13,6 +12,7 @@ use tokio::task::AbortHandle;
 use crate::body::{Bounds, Chunk, Receiving, Sending, receive, remove_connection_headers};
 use crate::budget::Charge;
 use crate::outgoing;
+use crate::outgoing::Client;
 use crate::server::{over_budget, rejection, too_large};
 use crate::settings::Limits;
 use crate::task::{Inbox, Mail};

@@ -7,8 +7,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use klamm_audit::AuditLog;
 use klamm_net_client::TokioPlatform;
 use klamm_net_client::service_health::ServiceHealth;
+use klamm_service::access::AccessConfig;
 use klamm_service::{CallError, Cx, DEFAULT_CLUSTER, MemoryStore, RequestHead, Route, Service, Store, Str};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
@@ -173,12 +175,21 @@ impl Plan {
         let advertised = advertised(&settings, &addresses);
         let url = advertised.as_ref().map(ToString::to_string);
 
+        let audit = open_audit(&platform, &settings, clusters.get(DEFAULT_CLUSTER))?;
+        let access = settings
+            .authentication
+            .access
+            .clone()
+            .or_else(|| audit.as_ref().map(|_| AccessConfig::new(&name, false)));
+
         let shared = Arc::new(Shared {
+            access: access.map(|access| AccessConfig { service: name.clone(), ..access }),
+            audit,
             name,
             runtime: Handle::current(),
             clusters: Arc::new(clusters),
             allowed: Arc::new(allowed),
-            client: outgoing::client(&platform, &settings.tls),
+            client: outgoing::Client::new(&platform, &settings),
             url: url.clone().map(Str::from),
             before_request,
             current: watch::Sender::new(Current { inboxes: Arc::default(), intake: Intake::Held }),
@@ -213,6 +224,9 @@ impl Plan {
             match &result {
                 Ok(()) => tracing::info!(service = &*shared.name, "the service has stopped"),
                 Err(error) => tracing::error!(service = &*shared.name, %error, "the service has failed"),
+            }
+            if let Some(audit) = &shared.audit {
+                audit.flush().await;
             }
             end.send_replace(Some(result));
         });
@@ -328,6 +342,25 @@ impl Tasks {
             inbox.send(mail);
         }
     }
+}
+
+fn open_audit(
+    platform: &TokioPlatform,
+    settings: &Settings,
+    cluster: Option<&Cluster>,
+) -> Result<Option<AuditLog>, Error> {
+    if cluster.is_none() && (settings.audit.topic.is_some() || settings.authentication.is_by_cluster()) {
+        return Err(Error::Failed(
+            "klamm.audit.topic and authentication.method=CLUSTER need a default Kafka cluster".into(),
+        ));
+    }
+
+    let own = AuditLog::open(&settings.audit)
+        .map_err(|error| Error::Failed(format!("cannot open the audit log: {error}")))?;
+    if let Some((log, cluster)) = own.as_ref().zip(cluster) {
+        log.connect(cluster.connector(platform), cluster.config.clone());
+    }
+    Ok(own.or_else(|| klamm_audit::installed().cloned()))
 }
 
 fn advertised(settings: &Settings, addresses: &[SocketAddr]) -> Option<Listener> {

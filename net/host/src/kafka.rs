@@ -49,6 +49,18 @@ impl Cluster {
         Self::configured(Self::plaintext(bootstrap).config, properties)
     }
 
+    pub(crate) fn connector(
+        &self,
+        platform: &klamm_net_client::TokioPlatform,
+    ) -> klamm_net_client::Connector {
+        klamm_net_client::Connector::from_parts(
+            platform.clone(),
+            self.tls.clone(),
+            self.tickets.clone(),
+            self.bearer.clone(),
+        )
+    }
+
     pub(crate) fn configured(
         mut config: ClusterConfig,
         properties: &ClientProperties,

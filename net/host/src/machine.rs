@@ -4,6 +4,7 @@ use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use klamm_service::access::Guarded;
 use klamm_service::{CallError, Cx, Effect, Environment, Input, Instance, Metrics, Rng, Service, Timestamp};
 
 use crate::effects::{Ended, Performer};
@@ -35,7 +36,7 @@ pub(crate) trait Machine {
 }
 
 struct Typed<S: Service> {
-    service: S,
+    service: Guarded<S>,
     environment: Environment<S::Call>,
     execute: Arc<Execute<S>>,
 }
@@ -43,7 +44,9 @@ struct Typed<S: Service> {
 pub(crate) fn factory<S: Service>(create: Arc<Create<S>>, execute: Arc<Execute<S>>) -> Box<Factory> {
     Box::new(move |instance, rng, performer| {
         let mut environment = Environment::new(instance, rng);
-        let service = create(&mut environment.cx(performer.now(), &mut *performer.store));
+        let cx = &mut environment.cx(performer.now(), &mut *performer.store);
+        let service = create(cx);
+        let service = Guarded::new(cx, performer.shared.access.clone(), service);
 
         let mut typed = Typed { service, environment, execute: execute.clone() };
         typed.perform(performer)?;
@@ -96,7 +99,7 @@ impl<S: Service> Machine for Typed<S> {
 
     fn visit(&mut self, performer: &mut Performer, visit: Box<dyn Any + Send>) -> Result<(), Ended> {
         let Ok(visit) = visit.downcast::<Visit<S>>() else { return Ok(()) };
-        visit(&mut self.service, &mut self.environment.cx(performer.now(), &mut *performer.store));
+        visit(&mut self.service.service, &mut self.environment.cx(performer.now(), &mut *performer.store));
         self.perform(performer)
     }
 

@@ -10,10 +10,12 @@ use std::time::Duration;
 use klamm_common::config::security_keys::is_security_key;
 use klamm_common::config::{ConfigError, TlsSettings, parse_boolean};
 use klamm_common::security::oauth_settings::{AUDIENCE, ISSUER};
+use klamm_common::security::sasl::Mechanism;
 use klamm_common::security::tokens::TokenRules;
 use klamm_net_client::config::SettingsError;
 use klamm_net_client::config::jaas::JaasFile;
 use klamm_net_client::config::secrets::shown_key;
+use klamm_service::access::{AUDIT_TOPIC, AccessConfig, BROKER_KEYS, Identities};
 
 use crate::error::refuse;
 use crate::protections;
@@ -56,11 +58,19 @@ impl<'a> Reader<'a> {
         let boolean = |key| {
             self.get(key).map(|text| parse_boolean(text).ok_or_else(|| refuse(key, "expected true or false")))
         };
+        let authentication = self.authentication(jaas)?;
+        let topic =
+            self.given(klamm_audit::TOPIC_KEY).or(authentication.is_by_cluster().then_some(AUDIT_TOPIC));
         Ok(Settings {
+            audit: klamm_audit::Settings {
+                topic: topic.filter(|topic| !topic.is_empty()).map(str::to_owned),
+                file: self.get(klamm_audit::FILE_KEY).map(PathBuf::from),
+            },
+            peer_tokens: Vec::new(),
             listeners: self.listeners("listeners")?,
             advertised: self.listeners("advertised.listeners")?.into_iter().next(),
             tls: self.tls()?,
-            authentication: self.authentication(jaas)?,
+            authentication,
             allowed_origins: self.allowed_origins()?,
             allowed_hosts: self.allowed_hosts()?,
             limits: self.limits()?,
@@ -146,6 +156,9 @@ impl<'a> Reader<'a> {
         if methods.is_empty() || methods == ["NONE"] {
             return Ok(authentication);
         }
+        if methods == ["CLUSTER"] {
+            return self.by_cluster();
+        }
         if let Some(realm) = self.get("authentication.realm") {
             authentication.realm = realm.to_owned();
         }
@@ -159,10 +172,52 @@ impl<'a> Reader<'a> {
                     authentication.password_file = Some(self.password_file(&authentication.realm, jaas)?)
                 }
                 "BEARER" | "OAUTHBEARER" => authentication.tokens = Some(self.tokens()?),
-                _ => return Err(refuse(METHOD, "expected NONE, BASIC, BEARER or BASIC,BEARER")),
+                _ => return Err(refuse(METHOD, "expected NONE, CLUSTER, BASIC, BEARER or BASIC,BEARER")),
             }
         }
         Ok(authentication)
+    }
+
+    fn by_cluster(&self) -> Result<Authentication, SettingsError> {
+        const EXTERNAL: &str = "klamm.access.external.trust.system";
+        const MAX_AGE: &str = "klamm.access.max.age.ms";
+        const MECHANISM: &str = "klamm.access.sasl.mechanism";
+        const SKIP_PATHS: &str = "authentication.skip.paths";
+        let mut access = AccessConfig::new("", true);
+
+        access.max_age_ms = self.number(MAX_AGE)?.unwrap_or(access.max_age_ms);
+        if access.max_age_ms < 1_000 {
+            return Err(refuse(MAX_AGE, "it must be at least 1000"));
+        }
+        access.mechanism = match self.get(MECHANISM).map(Mechanism::parse) {
+            None => None,
+            Some(mechanism @ Some(Mechanism::Plain | Mechanism::Scram(_))) => mechanism,
+            Some(_) => return Err(refuse(MECHANISM, "expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")),
+        };
+
+        let own = |key| format!("klamm.access.{}", str::trim_start_matches(key, "klamm."));
+        access.overrides =
+            BROKER_KEYS.into_iter().filter_map(|key| Some((key, self.given(&own(key))?.into()))).collect();
+        Identities::read(|key| access.overrides.get(key).cloned())
+            .map_err(|(key, why)| refuse(&own(key), why))?;
+
+        let skip_paths = self.list(SKIP_PATHS);
+        if skip_paths.iter().any(|path| path != "/metrics") {
+            return Err(refuse(
+                SKIP_PATHS,
+                "with CLUSTER, only /metrics can be served without authentication",
+            ));
+        }
+        let separates_external = self
+            .get(EXTERNAL)
+            .map_or(Some(false), parse_boolean)
+            .ok_or_else(|| refuse(EXTERNAL, "expected true or false"))?;
+        Ok(Authentication {
+            access: Some(access),
+            skip_paths,
+            separates_external,
+            ..Authentication::default()
+        })
     }
 
     fn password_file(&self, realm: &str, jaas: Option<&JaasFile>) -> Result<PathBuf, SettingsError> {

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use hyper::Uri;
 use klamm_common::config::{ClientAuth, TlsSettings};
+use klamm_common::security::sasl::Mechanism;
 use klamm_common::security::tokens::TokenRules;
 use klamm_net_client::config::SettingsError;
+use klamm_service::access::AccessConfig;
 
 use crate::error::refuse;
 
@@ -38,6 +40,11 @@ pub struct Settings {
     pub state_directory: Option<PathBuf>,
     /// `shutdown.graceful.ms`.
     pub shutdown_timeout: Duration,
+    /// `klamm.audit.*`. Without them, the service shares the log of a broker in its process.
+    pub(crate) audit: klamm_audit::Settings,
+    /// The tokens for requests below these URLs.
+    #[doc(hidden)]
+    pub peer_tokens: Vec<(String, std::sync::Arc<klamm_net_client::bearer::Bearer>)>,
 }
 
 impl Default for Settings {
@@ -54,6 +61,8 @@ impl Default for Settings {
             tasks: 1,
             state_directory: None,
             shutdown_timeout: Duration::from_secs(10),
+            audit: klamm_audit::Settings::default(),
+            peer_tokens: Vec::new(),
         }
     }
 }
@@ -170,6 +179,33 @@ pub struct Authentication {
     pub roles: Vec<String>,
     /// `authentication.skip.paths`: paths that need no authentication, exact or ending in `/*`.
     pub skip_paths: Vec<String>,
+    /// `authentication.method=CLUSTER` with `klamm.access.*`, or the mechanism of credentials that are passed through.
+    pub(crate) access: Option<AccessConfig>,
+    /// `klamm.access.external.trust.system`: requests to other systems than Klamm's services do not use `ssl.*`.
+    pub(crate) separates_external: bool,
+}
+
+impl Authentication {
+    /// Whether the cluster's users and ACLs govern the service.
+    #[doc(hidden)]
+    pub fn is_by_cluster(&self) -> bool {
+        self.access.as_ref().is_some_and(|access| access.is_enforced)
+    }
+
+    /// Whether callers are verified before they reach the service, other than by a certificate.
+    #[doc(hidden)]
+    pub fn is_on(&self) -> bool {
+        self.is_by_cluster() || self.password_file.is_some() || self.tokens.is_some()
+    }
+
+    /// Turns on `pass_through`, and has Kafka verify the callers of `/metrics` too.
+    #[doc(hidden)]
+    pub fn pass_through_with(&mut self, mechanism: Mechanism) {
+        self.pass_through = true;
+        let access = self.access.get_or_insert_with(|| AccessConfig::new("", false));
+        access.mechanism =
+            access.mechanism.or(Some(mechanism).filter(|mechanism| *mechanism != Mechanism::OAuthBearer));
+    }
 }
 
 impl Default for Authentication {
@@ -181,6 +217,8 @@ impl Default for Authentication {
             realm: "klamm".into(),
             roles: vec!["*".into()],
             skip_paths: Vec::new(),
+            access: None,
+            separates_external: false,
         }
     }
 }

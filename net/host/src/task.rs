@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use klamm_client::ClientInput;
-use klamm_net_client::http::Client;
 use klamm_net_client::service_health::ServiceHealth;
 use klamm_net_client::{Platform as _, TokioPlatform};
 use klamm_service::{
@@ -24,6 +23,7 @@ use crate::error::Error;
 use crate::exchanges::Arrival;
 use crate::kafka::{Cluster, ClusterKey};
 use crate::machine::{Factory, Machine, Reply};
+use crate::outgoing::Client;
 use crate::supervisor::Current;
 
 pub(crate) type OpenStore = dyn Fn(usize) -> Result<Box<dyn Store>, Error> + Send + Sync;
@@ -79,6 +79,8 @@ pub(crate) struct Shared {
     pub(crate) clusters: Arc<BTreeMap<Str, Cluster>>,
     pub(crate) allowed: Arc<Allowed>,
     pub(crate) client: Client,
+    pub(crate) access: Option<klamm_service::access::AccessConfig>,
+    pub(crate) audit: Option<klamm_audit::AuditLog>,
     pub(crate) url: Option<Str>,
     pub(crate) before_request: Option<fn(&RequestHead)>,
     pub(crate) current: watch::Sender<Current>,

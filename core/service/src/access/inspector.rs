@@ -2,45 +2,38 @@
 
 use std::collections::BTreeMap;
 
+use crate::{Now, Str, Timestamp};
 use klamm_client::admin::{Admin, AdminCommand, AdminOutcome};
 use klamm_client::{ClientEffect, ClientInput, ClientMachine};
-use klamm_service::{Now, Str, Timestamp};
 use klamm_wire::messages::{Request, Response};
 
 /// The first version of the metadata request that can ask for the operations.
 const METADATA_VERSION: i16 = 8;
 
-/// An operation on a topic, with its number in ACLs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Operation {
-    Read = 3,
-    Write = 4,
-    Delete = 6,
-}
-
+/// An [`Admin`] with the authorized operations of topics.
 #[derive(Clone, Debug)]
-pub(crate) struct Inspector {
+pub struct Inspector {
     admin: Admin,
     /// A bit for each operation, since the last call of [`Inspector::forget`].
     operations: BTreeMap<Str, i32>,
 }
 
 impl Inspector {
-    pub(crate) fn new(admin: Admin) -> Self {
+    pub fn new(admin: Admin) -> Self {
         Self { admin, operations: BTreeMap::new() }
     }
 
     /// Whether a call is running.
-    pub(crate) fn is_busy(&self) -> bool {
+    pub fn is_busy(&self) -> bool {
         self.admin.metrics().calls_running > 0
     }
 
     /// None for a topic about which no broker has said anything.
-    pub(crate) fn operations(&self, topic: &str) -> i32 {
+    pub fn operations(&self, topic: &str) -> i32 {
         self.operations.get(topic).copied().unwrap_or(0)
     }
 
-    pub(crate) fn forget(&mut self) {
+    pub fn forget(&mut self) {
         self.operations.clear();
     }
 

@@ -29,7 +29,7 @@ mod planner;
 mod service;
 
 #[doc(hidden)]
-pub use api::endpoints;
+pub use api::{endpoints, routes};
 pub use config::{Authorization, Config, ConfigError, SelfHealing};
 pub use engine::{Engine, JobId};
 pub use flaw::Flaw;

@@ -37,6 +37,10 @@ impl Service for Balancer {
         self.healer.advance(cx, &mut self.engine);
     }
 
+    fn access(&self, request: &RequestHead) -> Option<klamm_service::access::RouteAccess> {
+        Some(crate::api::declared(&self.engine.config, request))
+    }
+
     fn next_deadline(&self) -> Option<Timestamp> {
         earliest([
             self.engine.next_deadline(),

@@ -58,7 +58,7 @@ impl WorkerConfig {
         let values = resolve(&Resolve(
             secrets::variables_in(&[config], &self.common.providers).into_iter().collect(),
         ))?;
-        validate(self, catalog, config, &values)?.refusal().map_or(Ok(()), Err)
+        validate(self, &self.runner, catalog, config, &values)?.refusal().map_or(Ok(()), Err)
     }
 }
 
@@ -76,6 +76,7 @@ pub(crate) fn definition(class: Option<&dyn ConnectorClass>, config: &Config) ->
 /// No message contains a secret. The error says that the class is missing or unsupported, or that the variables are too large.
 pub(crate) fn validate(
     worker: &WorkerConfig,
+    runner: &klamm_connect_tasks::RunnerSettings,
     catalog: &Catalog,
     raw: &Config,
     values: &Resolved,
@@ -84,7 +85,7 @@ pub(crate) fn validate(
     secrets::check_size(raw, &worker.common.providers, values)?;
     let config = secrets::resolve(raw, &worker.common.providers, values);
     let definition = definition(Some(class), &config);
-    let mut errors = check_connector(&worker.runner, class, &config);
+    let mut errors = check_connector(runner, class, &config);
     errors.extend(check_name(worker, class, &config));
     errors.truncate(ERRORS_MAX);
     let mut warnings = warnings(worker, class, &definition, raw);
@@ -92,7 +93,7 @@ pub(crate) fn validate(
     for problem in errors.iter_mut().chain(&mut warnings) {
         problem.message = secrets.scrub(&problem.message);
     }
-    let probe = errors.is_empty().then(|| class.probe(&config, &worker.runner.access)).flatten();
+    let probe = errors.is_empty().then(|| class.probe(&config, &runner.access)).flatten();
     Ok(Validation { class: class.name().to_owned(), definition, errors, warnings, probe, secrets })
 }
 

@@ -27,6 +27,7 @@ impl Worker {
             (cx.instance.task == COORDINATOR).then(|| Box::new(Coordinator::new(cx, config, catalog)));
         let mut settings = config.runner.clone();
         settings.cluster = config.cluster.clone();
+        settings.reserves_state = config.is_authenticated;
         let runner = Runner::new(Arc::new(settings), catalog.clone());
         Self { coordinator, runner, secrets: Secrets::default() }
     }
@@ -95,6 +96,10 @@ impl Service for Worker {
 
     fn is_ready(&self) -> bool {
         self.coordinator.as_ref().is_none_or(|coordinator| coordinator.is_ready())
+    }
+
+    fn access(&self, request: &RequestHead) -> Option<klamm_service::access::RouteAccess> {
+        Some(crate::rest::declared(request))
     }
 
     fn metrics(&self, into: &mut Metrics) {

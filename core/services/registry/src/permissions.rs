@@ -1,6 +1,6 @@
 //! Permissions per subject. Rules only allow: a request that no rule allows is denied.
 
-use klamm_service::{Caller, Principal};
+use klamm_service::{Caller, Principal, access};
 use serde::Deserialize;
 
 use crate::config::ConfigError;
@@ -29,6 +29,16 @@ impl Operation {
             Self::Configure => "configure",
             Self::All => "all",
             Self::Forward => "forward",
+        }
+    }
+
+    pub(crate) fn in_acls(self) -> access::Operation {
+        match self {
+            Self::Read => access::Operation::Read,
+            Self::Write => access::Operation::Write,
+            Self::Delete => access::Operation::Delete,
+            Self::Configure => access::Operation::AlterConfigs,
+            Self::All | Self::Forward => access::Operation::All,
         }
     }
 

@@ -168,6 +168,7 @@ impl Proxy {
             charged_bytes: 0,
             held_bytes: 0,
             is_responding: false,
+            may_write: None,
             session,
             cluster_id: Default::default(),
             is_https: cx.instance.url.as_ref().is_some_and(|url| url.starts_with("https:")),
@@ -269,6 +270,11 @@ impl Proxy {
             check(request)?;
         }
         request.calls.next.set(0);
+        if matches!(action, Action::ProduceV2 | Action::ProduceBatch | Action::ProduceStream)
+            && matches!(request.work, Work::New)
+        {
+            self.inspect_topic(cx, request)?;
+        }
         match action {
             Action::Admin(handler) => Ok(request.respond(&isolated(|| handler(request))??)),
             Action::ChangeTopic(handler) => {
@@ -332,6 +338,10 @@ impl Service for Proxy {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         earliest([self.timers.next(), self.stops_at])
+    }
+
+    fn access(&self, request: &RequestHead) -> Option<klamm_service::access::RouteAccess> {
+        Some(routes::declared(request))
     }
 
     fn metrics(&self, into: &mut Metrics) {

@@ -43,6 +43,8 @@ pub(crate) struct Request {
     pub(crate) held_bytes: usize,
     /// The head of a streamed response has been sent.
     pub(crate) is_responding: bool,
+    /// Whether Kafka lets the caller write to the topic in the path, once that is known.
+    pub(crate) may_write: Option<bool>,
     pub(crate) session: ClientId,
     /// Empty until the session is authenticated.
     pub(crate) cluster_id: Str,

@@ -1,6 +1,7 @@
 //! The table of endpoints. The router and the OpenAPI description both derive from it.
 
 use klamm_service::RequestHead;
+use klamm_service::access::{self, Kind, Need, RouteAccess};
 use klamm_service::http::StatusCode;
 use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
 use klamm_wire::Str;
@@ -87,6 +88,28 @@ pub(crate) fn find(head: &RequestHead) -> Result<Found, Error> {
         return Err(Code::BAD_REQUEST.because("the URL is too long"));
     }
     Ok((endpoint, endpoint.parameters().map(|(index, name)| (name, Str::from(&*segments[index]))).collect()))
+}
+
+/// The declaration of a request's endpoint. The brokers check each call with the caller's credentials, so only the endpoints
+/// that reach the registry or the proxy's own topic need a permission here.
+pub(crate) fn declared(head: &RequestHead) -> RouteAccess {
+    let Ok((endpoint, parameters)) = find(head) else { return Need::Authentication.into() };
+    let on = |operation, kind: Kind, parameter| {
+        let (_, name) =
+            parameters.iter().find(|(key, _)| *key == parameter).expect("the path has this parameter");
+        Need::Permission(operation, kind.named(name))
+    };
+
+    let (need, is_change) = match endpoint.action {
+        Admin(_) | ChangeTopic(_) => (Need::Authentication, endpoint.method != "GET"),
+        Action::ProduceV2 | Action::ProduceBatch | Action::ProduceStream => {
+            (on(access::Operation::Write, Kind::TOPIC, "topic_name"), false)
+        }
+        Action::CreateConsumer | Consumer(_) => {
+            (on(access::Operation::Read, Kind::GROUP, "group_name"), false)
+        }
+    };
+    RouteAccess { is_change, uses_kafka: true, ..need.into() }
 }
 
 /// The value of the header `Allow`.

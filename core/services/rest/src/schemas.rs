@@ -1,8 +1,9 @@
 //! The proxy's use of a schema registry.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_schema_client::{Choice, Error as RegistryError, Registry, SchemaText, SubjectNameStrategy};
+use klamm_service::access::Actor;
 use klamm_service::{Cx, Input};
 use klamm_wire::Str;
 
@@ -10,6 +11,7 @@ use crate::config::Config;
 use crate::error::{Code, Error, Step, Stop, isolated};
 use crate::formats::{Encoder, Format};
 use crate::proxy::Part;
+use crate::request::Request;
 
 /// What a request says about the format of a key or value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,37 +25,79 @@ pub(crate) struct Spec {
     pub(crate) schema: Option<Str>,
 }
 
+/// A request or a consumer instance that needs a schema.
+#[derive(Clone, Debug)]
+pub(crate) struct User {
+    pub(crate) part: Part,
+    /// Whose permissions apply in the registry; `None` for those of the proxy.
+    pub(crate) actor: Option<Actor>,
+    /// As in [`Request`].
+    pub(crate) may_write: Option<bool>,
+}
+
+impl User {
+    pub(crate) fn of(request: &Request) -> Self {
+        Self {
+            part: Part::Request(request.id),
+            actor: request.head.caller.actor.clone(),
+            may_write: request.may_write,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Schemas {
-    registry: Option<Registry>,
+    settings: Option<klamm_schema_client::Settings>,
+    /// A client for each user, with the time at which its cache expires, so that no user gets a schema from another one's request.
+    registries: BTreeMap<Option<Actor>, (Registry, Option<klamm_service::Timestamp>)>,
     waiting: BTreeSet<Part>,
 }
 
 impl Schemas {
     pub(crate) fn new(config: &Config) -> Self {
-        Self { registry: config.registry.clone().map(Registry::new), waiting: BTreeSet::new() }
+        Self { settings: config.registry.clone(), registries: BTreeMap::new(), waiting: BTreeSet::new() }
     }
 
-    /// Gives the registry client its share of an input, and returns the parts that should try again.
+    /// Gives the registry clients their share of an input, and returns the parts that should try again.
     pub(crate) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) -> BTreeSet<Part> {
-        let has_result = self.registry.as_mut().is_some_and(|registry| registry.drive(cx, input));
-        if has_result { std::mem::take(&mut self.waiting) } else { BTreeSet::new() }
+        let mut has_news = false;
+        self.registries.retain(|_, (registry, expires_at)| {
+            let is_expired = expires_at.is_some_and(|at| at <= cx.now.monotonic);
+            has_news |= registry.drive(cx, input) || is_expired;
+            !is_expired
+        });
+        if has_news { std::mem::take(&mut self.waiting) } else { BTreeSet::new() }
     }
 
     pub(crate) fn is_awaited_by(&self, part: Part) -> bool {
         self.waiting.contains(&part)
     }
 
-    pub(crate) fn registry(&mut self) -> Result<&mut Registry, Error> {
+    fn registry(&mut self, cx: &Cx<'_, ()>, user: &User) -> Result<&mut Registry, Error> {
         let why = "this format needs a schema registry: set schema.registry.url in the proxy's configuration";
-        self.registry.as_mut().ok_or_else(|| Code::INVALID_SCHEMA.because(why))
+        let settings = self.settings.as_ref().ok_or_else(|| Code::INVALID_SCHEMA.because(why))?;
+        if user.may_write == Some(false) {
+            return Err(Code::AUTHORIZATION.because("you need the Write permission on the topic"));
+        }
+
+        let (registry, _) = self.registries.entry(user.actor.clone()).or_insert_with(|| {
+            let mut settings = settings.clone();
+            settings.on_behalf_of.clone_from(&user.actor);
+            // A request that gets no response fails before its client is replaced.
+            let lifetime =
+                cx.acls.as_ref().map(|acls| std::time::Duration::from_millis(acls.max_age_ms.into()));
+            settings.timeout =
+                lifetime.map_or(settings.timeout, |lifetime| settings.timeout.min(lifetime / 2));
+            (Registry::new(settings), lifetime.map(|lifetime| cx.now.monotonic.after(lifetime)))
+        });
+        Ok(registry)
     }
 
     /// The encoder for a key or value, and its subject if it has a schema.
     pub(crate) fn encoder(
         &mut self,
         cx: &mut Cx<'_, ()>,
-        part: Part,
+        user: &User,
         topic: &str,
         spec: &Spec,
     ) -> Step<(Encoder, Option<Str>)> {
@@ -65,15 +109,29 @@ impl Schemas {
             }
             return Ok((encoder, None));
         }
-        if spec.format.is_none() && self.registry.is_none() {
+        if spec.format.is_none() && self.settings.is_none() {
             return Err(Code::BAD_REQUEST
                 .because("set type to BINARY, JSON or STRING: the proxy has no schema registry")
                 .into());
         }
         let choice = choose(spec)?;
-        let subject = self.subject(cx, part, topic, spec, &choice)?;
-        let writer =
-            self.registry()?.writer(cx, &subject, &choice, None).map_err(|error| self.stop(part, error))?;
+        let subject = self.subject(cx, user, topic, spec, &choice)?;
+        let of_topic = subject
+            .strip_suffix("-value")
+            .or(subject.strip_suffix("-key"))
+            .map(|name| name.rsplit(':').next().unwrap_or(name));
+        if user.may_write.is_some()
+            && matches!(choice, Choice::Register(_))
+            && of_topic.is_some_and(|name| name != topic)
+        {
+            return Err(Code::AUTHORIZATION
+                .because("the proxy registers no schema under the subject of another topic")
+                .into());
+        }
+        let writer = self
+            .registry(cx, user)?
+            .writer(cx, &subject, &choice, None)
+            .map_err(|error| self.stop(user.part, error))?;
         let (id, found) = (writer.id, writer.definition.format());
         if let Some(wanted) = spec.format.and_then(Format::language).filter(|wanted| *wanted != found) {
             return Err(Code::INVALID_SCHEMA
@@ -87,12 +145,14 @@ impl Schemas {
     pub(crate) fn decode(
         &mut self,
         cx: &mut Cx<'_, ()>,
-        part: Part,
+        user: &User,
         (bytes, header): (&[u8], Option<&[u8]>),
         out: &mut Vec<u8>,
     ) -> Step<()> {
-        let (reader, payload) =
-            self.registry()?.reader(cx, "", bytes, header).map_err(|error| self.stop(part, error))?;
+        let (reader, payload) = self
+            .registry(cx, user)?
+            .reader(cx, "", bytes, header)
+            .map_err(|error| self.stop(user.part, error))?;
         Ok(isolated(|| reader.codec.to_json(payload, out))?
             .map_err(|error| Code::CONVERSION.because(error))?)
     }
@@ -100,7 +160,7 @@ impl Schemas {
     fn subject(
         &mut self,
         cx: &mut Cx<'_, ()>,
-        part: Part,
+        user: &User,
         topic: &str,
         spec: &Spec,
         choice: &Choice,
@@ -117,14 +177,14 @@ impl Schemas {
                 Code::BAD_REQUEST.because(format_args!("subject_name_strategy cannot be '{name}'"))
             })?,
         };
-        let registry = self.registry()?;
+        let registry = self.registry(cx, user)?;
         let name = match choice {
             _ if strategy == SubjectNameStrategy::Topic => Ok(None),
             Choice::Register(text) => registry.definition(cx, "", text).map(|definition| definition.name()),
             Choice::Id(_) => registry.writer(cx, "", choice, None).map(|writer| writer.definition.name()),
             _ => Ok(None),
         };
-        let name = name.map_err(|error| self.stop(part, error))?;
+        let name = name.map_err(|error| self.stop(user.part, error))?;
         let subject = strategy.subject(topic, spec.is_key, name.as_deref());
         Ok(subject
             .ok_or_else(|| {

@@ -12,6 +12,7 @@ use klamm_client::producer::{
     TopicHandle,
 };
 use klamm_common::security::sasl::{Credentials, LoginError};
+use klamm_service::access::{Inspector, Operation};
 use klamm_service::{Caller, Client, ClientId, ClientSpec, Cx, ExchangeId, Input, Timestamp, earliest};
 use klamm_wire::Str;
 
@@ -25,13 +26,17 @@ const FIRST_CALL: CallId = CallId(0);
 const TOPICS_MAX: usize = 1_000;
 /// A session is not replaced for its metadata more often than this.
 const METADATA_AGE_MS: i64 = 1_000;
+/// How long the permission to write to a topic opens the registry to a caller.
+const WRITABLE_MS: i64 = 10_000;
 pub(crate) const HAS_CLUSTER: &str = "the host has a default cluster";
 
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     /// `None` for the proxy's own.
     credentials: Option<Credentials>,
-    admin: Client<Admin>,
+    admin: Client<Inspector>,
+    /// The topics that its caller may write to, each until a time.
+    writable: std::collections::BTreeMap<Str, Timestamp>,
     producer: Client<ExtendedProducer>,
     pub(crate) cluster_id: Option<Str>,
     requests: BTreeSet<ExchangeId>,
@@ -46,8 +51,9 @@ pub(crate) struct Session {
 impl Session {
     fn open(cx: &mut Cx<'_, ()>, config: &Config, credentials: Option<Credentials>) -> Self {
         let spec = client_spec(credentials.clone());
-        let admin =
-            Client::open(cx, spec.clone(), |cluster, rng| Admin::new(cluster, config.api_timeout_ms, rng));
+        let admin = Client::open(cx, spec.clone(), |cluster, rng| {
+            Inspector::new(Admin::new(cluster, config.api_timeout_ms, rng))
+        });
         let producer = Client::open(cx, spec, |host, rng| {
             let cluster = reach(host, &config.producer.cluster);
             ExtendedProducer::new(ProducerConfig { cluster, ..config.producer.clone() }, rng)
@@ -59,6 +65,7 @@ impl Session {
             admin,
             producer: producer.expect(HAS_CLUSTER),
             cluster_id: None,
+            writable: Default::default(),
             requests: BTreeSet::new(),
             backlog: VecDeque::new(),
             opened_at: cx.now.monotonic,
@@ -171,6 +178,42 @@ impl Proxy {
         };
         self.session(id).requests.insert(request);
         Ok(id)
+    }
+
+    /// Finds out whether the caller may write to the topic, before the proxy's own account at the registry is used for it.
+    pub(crate) fn inspect_topic(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        request: &mut crate::request::Request,
+    ) -> crate::error::Step<()> {
+        let session = self.sessions.get_mut(&request.session).expect("a session outlives its requests");
+        if request.may_write.is_some()
+            || self.config.registry.is_none()
+            || session.credentials.is_none()
+            || request.head.caller.actor.is_some()
+        {
+            return Ok(());
+        }
+        let (now, topic) = (cx.now.monotonic, request.topic()?.clone());
+        if request.calls.is_waiting {
+            request.set_paused(cx, true);
+            return Err(crate::error::Stop::Pending);
+        }
+
+        if session.writable.get(&topic).is_none_or(|until| *until <= now) {
+            let reply = request.call(AdminCall::DescribeTopics(Some(vec![topic.clone()])))?;
+            // Brokers report no operations on a topic that the producer has yet to create, only that the caller may describe it.
+            let is_new = matches!(reply, AdminReply::Topics(topics)
+     if matches!(topics.get(&topic), Some(Err(error)) if error.code == klamm_wire::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+            session.writable.retain(|_, until| now < *until);
+            if is_new || session.admin.machine().operations(&topic) >> Operation::Write.code() & 1 == 1 {
+                session.writable.insert(topic.clone(), now.after_ms(WRITABLE_MS));
+            }
+        }
+        request.calls.replies.clear();
+        request.calls.next.set(0);
+        request.may_write = Some(session.writable.contains_key(&topic));
+        Ok(())
     }
 
     pub(crate) fn detach(&mut self, now: Timestamp, id: ClientId, request: ExchangeId) {

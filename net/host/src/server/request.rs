@@ -12,6 +12,7 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::header::{
     AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, Entry, HOST, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
 };
+use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode, Version};
 use klamm_net_client::Platform as _;
 use klamm_service::{CloseReason, ExchangeId, HttpInput, RequestHead, isolate};
@@ -105,6 +106,7 @@ impl Server {
         if let Err(refusal) =
             self.guard.check(serving.connection.host_check, &parts.method, &mut parts.headers)
         {
+            self.audit_denial(&serving.connection, &parts, "the header Host or Origin is not allowed");
             return Some(refused(refusal));
         }
         let Ok(slot) = self.slots.clone().try_acquire_owned() else {
@@ -115,19 +117,23 @@ impl Server {
         let subject = serving.connection.subject.get();
         let caller = match self.authenticator.authenticate(target.path(), &parts.headers, subject).await {
             Ok(caller) => caller,
-            Err(denied) => return Some(self.deny(&serving.connection, denied)),
+            Err(denied) => return Some(self.deny(&serving.connection, &parts, denied)),
         };
-        if is_read && target.path() == "/metrics" {
-            let metrics = self.metrics().await.to_string();
-            return Some(respond(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", metrics));
-        }
+        let is_for_metrics = is_read && target.path() == "/metrics";
         if let Entry::Occupied(mut values) = parts.headers.entry(AUTHORIZATION) {
             values.iter_mut().for_each(|value| value.set_sensitive(true));
         }
         let mut head = Box::new(RequestHead::new(parts.method, target.clone().into()));
         (head.headers, head.caller) = (parts.headers, caller);
         head.caller.address = Some(serving.connection.peer);
-        self.deliver(serving, head, body).await
+        if !is_for_metrics || self.authenticator.leaves_metrics_to_gate() {
+            let response = self.deliver(serving, head, body).await?;
+            if !is_for_metrics || response.status() != StatusCode::NO_CONTENT {
+                return Some(response);
+            }
+        }
+        let metrics = self.metrics().await.to_string();
+        Some(respond(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", metrics))
     }
 
     async fn deliver(
@@ -203,7 +209,21 @@ impl Server {
         self.shared.health.borrow().is_down
     }
 
-    fn deny(&self, connection: &Connection, denied: Denied) -> Response<Sending> {
+    fn audit_denial(&self, connection: &Connection, request: &Parts, reason: &str) {
+        let Some(log) = &self.shared.audit else { return };
+        let mut caller = klamm_service::Caller::default();
+        (caller.proof, caller.address) =
+            (crate::authentication::parse(&request.headers), Some(connection.peer));
+
+        log.record(klamm_audit::Entry {
+            action: format!("{} {}", request.method, request.uri.path()).into(),
+            outcome: klamm_audit::Outcome::Denied,
+            reason: reason.into(),
+            ..klamm_service::access::entry_of(&self.shared.name, &caller)
+        });
+    }
+
+    fn deny(&self, connection: &Connection, request: &Parts, denied: Denied) -> Response<Sending> {
         let (mut response, reason) = match denied {
             Denied::Unauthenticated(reason) => (rejection(StatusCode::UNAUTHORIZED, "Unauthorized"), reason),
             Denied::Forbidden => {
@@ -214,6 +234,9 @@ impl Server {
             response
                 .headers_mut()
                 .extend(self.authenticator.challenges().map(|value| (WWW_AUTHENTICATE, value)));
+        }
+        if request.headers.contains_key(AUTHORIZATION) {
+            self.audit_denial(connection, request, reason);
         }
         if let Some(suppressed) = self.denials.says(self.shared.platform.now().monotonic) {
             let (service, client) = (&*self.shared.name, connection.peer);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_client::admin::{AdminCall, AdminError};
 use klamm_common::security::sasl::LoginError;
+use klamm_service::access::{Kind, Need, Operation, RouteAccess};
 use klamm_service::http::StatusCode;
 use klamm_service::{Caller, ClientSpec, Cx, Proof, RequestHead};
 use klamm_wire::ErrorCode;
@@ -27,6 +28,19 @@ const ROLES: [(Role, &str); 3] = [(Role::Viewer, "VIEWER"), (Role::User, "USER")
 pub(super) struct Check {
     pub(super) calls: Calls,
     role: Role,
+}
+
+/// The permission on the balancer that stands for the role of a request's endpoint.
+pub(crate) fn declared(config: &Config, head: &RequestHead) -> RouteAccess {
+    let operation = match super::endpoints::find(config, &head.method, head.uri.path()) {
+        Ok((_, Role::Viewer)) | Err(_) => Operation::Describe,
+        Ok((_, Role::User)) => Operation::Read,
+        Ok((_, Role::Admin)) => Operation::Alter,
+    };
+    RouteAccess {
+        is_change: operation == Operation::Alter,
+        ..Need::Permission(operation, Kind::Service.named("balancer")).into()
+    }
 }
 
 /// `Ok(None)` if the caller is authorized, and `Ok(Some(..))` if Kafka has to decide.

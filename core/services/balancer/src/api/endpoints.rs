@@ -84,6 +84,11 @@ pub(super) struct TaskFilter {
     pub(super) has_responses: bool,
 }
 
+/// The method and the name of each endpoint.
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ENDPOINTS.iter().map(|endpoint| (endpoint.method(), endpoint.path()))
+}
+
 /// The name of each endpoint, for the simulator.
 pub fn endpoints() -> impl Iterator<Item = &'static str> {
     ENDPOINTS.iter().map(Endpoint::path)

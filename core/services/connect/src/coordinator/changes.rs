@@ -89,6 +89,7 @@ impl Coordinator {
         mode: PutMode,
         state: Option<TargetState>,
     ) -> Step<Decision> {
+        self.assign_owner(cx, job, name, &mut config)?;
         if self.config.common.masks_secrets {
             self.restore_secrets(name, &mut config)?;
         }

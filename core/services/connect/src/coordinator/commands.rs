@@ -38,7 +38,11 @@ impl Coordinator {
                 Ok(Response::ok(&plugins::validated(&validation, config, &self.config.common.providers)))
             }
             _ if !self.is_loaded() => Err(Interrupt::Wait),
-            Command::Query(query) => Ok(Response::ok(&isolate(|| self.view().answer(query))??)),
+            Command::Query(query) => {
+                let mut json = isolate(|| self.view().answer(query))??;
+                super::permissions::fit_to_caller(cx, job, query, &mut json);
+                Ok(Response::ok(&json))
+            }
             Command::ResetTopics(name) => Ok(self.reset_topics(name)),
             Command::RestartUnit(unit) => self.restart_unit(cx, job, unit),
             Command::ReadOffsets(name) => {
@@ -56,8 +60,9 @@ impl Coordinator {
     }
 
     pub(super) fn validate(&mut self, cx: &mut Cx<'_>, job: &mut Job, config: &Config) -> Step<Validation> {
+        let settings = self.settings_for(cx, job, config)?;
         let values = self.values(cx, job, config)?;
-        let mut validation = isolate(|| validate(&self.config, &self.catalog, config, &values))?
+        let mut validation = isolate(|| validate(&self.config, &settings, &self.catalog, config, &values))?
             .map_err(|reason| Response::error(400, reason))?;
         let errors = job.probing.get_or_insert_with(|| Probing::new(validation.probe.take())).advance(cx)?;
         validation.add_errors(errors);

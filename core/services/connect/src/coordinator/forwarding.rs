@@ -67,13 +67,17 @@ impl Coordinator {
             Origin::Chore(_) => return Err(Response::empty(204).into()),
         };
         head.timeout = TIMEOUT;
+        head.is_signed |= matches!(job.origin, Origin::Chore(_));
         job.stage = Stage::Forwarded(cx.request(head, Body::Full(body)), url);
         Err(Interrupt::Wait)
     }
 
     fn on_request(&mut self, cx: &mut Cx<'_>, id: ExchangeId, head: Box<RequestHead>, body: Bytes) {
         let request = Request { head: &head, body: &body, verify: &|| self.verify(&head, &body) };
-        match request.command() {
+        match request
+            .command()
+            .and_then(|command| super::permissions::check_creation(cx, id, &head, &command).map(|()| command))
+        {
             Ok(command) => self.jobs.add(cx.now.monotonic, command, Origin::Client(id, head, body)),
             Err(response) => response.send(cx, id),
         }
@@ -143,7 +147,10 @@ fn forwarded(head: &RequestHead, url: &str) -> Result<RequestHead, Response> {
     head.uri = format!("{}?{query}forward={may_continue}", head.uri.path())
         .parse()
         .map_err(|_| unreachable_worker())?;
-    head.forward_to(url).ok().filter(|_| !url.is_empty()).ok_or_else(unreachable_worker)
+    let mut forwarded =
+        head.forward_to(url).ok().filter(|_| !url.is_empty()).ok_or_else(unreachable_worker)?;
+    forwarded.forward_as(&head.caller);
+    Ok(forwarded)
 }
 
 fn unreachable_worker() -> Response {

@@ -9,6 +9,7 @@
 //! | `units`, `runs` | start and stop the connectors and tasks that this worker owns |
 //! | `admission` | decides whether one of them may start: limits and quarantine |
 //! | `jobs`, `commands`, `changes`, `forwarding` | execute requests, and the worker's own requests to the leader |
+//! | `permissions` | checks what a route cannot declare, and chooses the owner of a connector |
 //! | `publishing` | writes the status topic |
 
 mod admission;
@@ -19,6 +20,7 @@ mod forwarding;
 mod jobs;
 mod loggers;
 mod metrics;
+mod permissions;
 mod probing;
 mod publishing;
 mod runs;

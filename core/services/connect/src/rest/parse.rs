@@ -35,7 +35,7 @@ impl Request<'_> {
         })?;
 
         let values: Vec<Str> = route.parameters().map(|(index, _)| Str::from(&*segments[index])).collect();
-        let (_, _, parse) = route;
+        let (.., parse) = route;
         parse(self, &values)
     }
 

@@ -2,6 +2,7 @@
 
 use klamm_connect_api::{Catalog, Config, ConnectorClass, Position, TaskId};
 use klamm_connect_tasks::Unit;
+use klamm_connect_tasks::ownership;
 use klamm_wire::Str;
 use serde_json::{Map, Value, json};
 
@@ -72,7 +73,11 @@ impl View<'_> {
 
     pub(crate) fn info(&self, name: &Str, config: &Config) -> Value {
         let tasks: Vec<TaskId> = self.configs.task_ids(name).collect();
-        json!({"name": name, "config": self.masking(config)(config), "tasks": tasks, "type": self.kind(config)})
+        let mut info = json!({"name": name, "config": self.masking(config)(config), "tasks": tasks, "type": self.kind(config)});
+        if let Ok(Some(owner)) = ownership::owner(config) {
+            info["owner"] = owner.principal().to_string().into();
+        }
+        info
     }
 
     /// With `restart`, the states are those that the restart will cause.
@@ -114,7 +119,11 @@ impl View<'_> {
             .masks_secrets
             .then(|| definition(class_of(self.catalog, connector), connector));
         let mask = definition.map(|definition| Mask::new(&definition, &self.worker.common.providers));
-        move |config| mask.as_ref().map_or_else(|| config.clone(), |mask| mask.apply(config))
+        move |config| {
+            let mut shown = mask.as_ref().map_or_else(|| config.clone(), |mask| mask.apply(config));
+            shown.remove(ownership::OWNER_KEY);
+            shown
+        }
     }
 }
 

@@ -38,7 +38,9 @@ pub fn connector_definition(kind: Option<ConnectorType>, config: &Config) -> Con
 
 /// Whether the worker passes a key on to a client or a new topic. [`connector_definition`] does not have these keys.
 pub fn is_common_key(key: &str) -> bool {
-    key.starts_with(topics::PREFIX) || Role::ALL.iter().any(|role| key.starts_with(&role.override_prefix()))
+    key == crate::ownership::OWNER_KEY
+        || key.starts_with(topics::PREFIX)
+        || Role::ALL.iter().any(|role| key.starts_with(&role.override_prefix()))
 }
 
 /// All problems of a connector's configuration: of the common keys, of the class's keys, and with the worker's settings.

@@ -15,6 +15,8 @@ mod flaw;
 mod job;
 mod offsets;
 mod operation;
+#[doc(hidden)]
+pub mod ownership;
 mod protocol;
 mod routes;
 mod runner;

@@ -12,6 +12,7 @@ use crate::definition;
 use crate::flaw::Flaw;
 use crate::job::{Job, Launch, Outbox, Stop};
 use crate::operation::{Operation, Request};
+use crate::ownership::{self, Limits};
 use crate::protocol::{Order, Report, Run, State, Unit};
 use crate::routes::Routes;
 use crate::settings::RunnerSettings;
@@ -35,11 +36,14 @@ pub struct Runner {
     routes: Routes,
     deadlines: BTreeSet<(Timestamp, Run)>,
     reports: VecDeque<Report>,
+    /// Orders that wait for ACLs which were read after the given time, so that an owner's new permissions count.
+    deferred: VecDeque<(Timestamp, Order)>,
 }
 
 #[derive(Clone, Debug)]
 struct Slot {
     job: AnyJob,
+    confinement: Option<Box<klamm_service::access::Confinement>>,
     /// For an operation, its connector.
     unit: Unit,
     /// Its entry in [`Runner::deadlines`].
@@ -83,12 +87,17 @@ impl Runner {
     /// A runner without runs. The host must have the cluster of the settings.
     pub fn new(settings: Arc<RunnerSettings>, catalog: Catalog) -> Self {
         let (slots, routes, deadlines, reports) = Default::default();
-        Self { settings, catalog, slots, routes, deadlines, reports }
+        Self { settings, catalog, slots, routes, deadlines, reports, deferred: VecDeque::new() }
     }
 
     /// Gives the runs their share of an input. An input for one of them is consumed, and [`Input::Wake`] takes its place. Any other
     /// input is left unchanged.
     pub fn drive(&mut self, cx: &mut Cx<'_>, input: &mut Input) {
+        let is_due =
+            |cx: &Cx<'_>, since: Timestamp| cx.acls.as_ref().is_none_or(|acls| since <= acls.attempted_at);
+        while let Some((_, order)) = self.deferred.pop_front_if(|(since, _)| is_due(cx, *since)) {
+            self.isolated(cx, run_of(&order), |runner, cx| runner.execute(cx, order));
+        }
         if let Some(run) = self.routes.on_input(input) {
             let input = std::mem::replace(input, Input::Wake);
             self.isolated(cx, run, |runner, cx| runner.deliver(cx, run, input));
@@ -102,16 +111,14 @@ impl Runner {
 
     /// Executes an order of the coordinator.
     pub fn order(&mut self, cx: &mut Cx<'_>, order: Order) {
-        let run = match &order {
-            Order::StartConnector { run, .. }
-            | Order::StartTask { run, .. }
-            | Order::Pause(run, _)
-            | Order::Proceed(run)
-            | Order::Stop(run)
-            | Order::Fence { run, .. }
-            | Order::ReadOffsets { run, .. }
-            | Order::AlterOffsets { run, .. } => *run,
-        };
+        let run = run_of(&order);
+        if let Some(acls) = &mut cx.acls
+            && (ownership::subject(&order).is_some()
+                || self.deferred.iter().any(|(_, earlier)| run_of(earlier) == run))
+        {
+            acls.wants_refresh = true;
+            return self.deferred.push_back((cx.now.monotonic, order));
+        }
         self.isolated(cx, run, |runner, cx| runner.execute(cx, order));
     }
 
@@ -127,7 +134,7 @@ impl Runner {
 
     /// Whether all runs have ended.
     pub fn is_idle(&self) -> bool {
-        self.slots.is_empty()
+        self.slots.is_empty() && self.deferred.is_empty()
     }
 
     /// Reports the metrics of the tasks, of their clients, and those that connectors define.
@@ -162,16 +169,32 @@ impl Runner {
     }
 
     fn execute(&mut self, cx: &mut Cx<'_>, order: Order) {
+        let class = ownership::subject(&order).and_then(|(_, config, _)| self.class(config).ok());
+        let limits = match Limits::new(cx, &self.settings, &order, class.map(|class| class.connector_type()))
+        {
+            Ok(limits) => limits,
+            Err(error) => {
+                return self.reports.push_back(match order {
+                    Order::StartConnector { run, .. } | Order::StartTask { run, .. } => {
+                        Report::State(run, failed(&error))
+                    }
+                    _ => Report::Done(run_of(&order), Err((400, error.message))),
+                });
+            }
+        };
+        let settings = limits.settings.clone();
+
         match order {
             Order::StartConnector { run, name, config } => {
-                self.start(cx, run, Unit::Connector(name), |runner, cx| {
-                    ConnectorJob::new(cx, &runner.settings, &runner.class(&config)?, &config)
-                        .map(AnyJob::Connector)
+                self.start(cx, (run, limits), Unit::Connector(name), |runner, cx| {
+                    ConnectorJob::new(cx, &settings, &runner.class(&config)?, &config).map(AnyJob::Connector)
                 });
             }
             Order::StartTask { run, id, connector, config, is_paused } => {
                 let unit = Unit::Task(id.clone());
-                self.start(cx, run, unit, |runner, cx| runner.task(cx, id, connector, config, is_paused));
+                self.start(cx, (run, limits), unit, |runner, cx| {
+                    runner.task(cx, settings, id, connector, config, is_paused)
+                });
             }
             Order::Pause(run, is_paused) if Flaw::PauseOnlyReported.is_on(self.settings.flaw) => {
                 Outbox { run, reports: &mut self.reports }.state(is_paused);
@@ -188,11 +211,13 @@ impl Runner {
             }
             Order::Stop(run) => self.stop(cx, run, State::Stopped),
             Order::Fence { run, name, config, tasks } => {
-                self.operate(cx, run, name, &config, Request::Fence(tasks))
+                self.operate(cx, (run, limits), name, &config, Request::Fence(tasks))
             }
-            Order::ReadOffsets { run, name, config } => self.operate(cx, run, name, &config, Request::Read),
+            Order::ReadOffsets { run, name, config } => {
+                self.operate(cx, (run, limits), name, &config, Request::Read)
+            }
             Order::AlterOffsets { run, name, config, offsets } => {
-                self.operate(cx, run, name, &config, Request::Alter(offsets));
+                self.operate(cx, (run, limits), name, &config, Request::Alter(offsets));
             }
         }
     }
@@ -211,6 +236,7 @@ impl Runner {
     fn task(
         &self,
         cx: &mut Cx<'_>,
+        settings: Arc<RunnerSettings>,
         id: TaskId,
         mut connector: Config,
         mut config: Config,
@@ -220,14 +246,21 @@ impl Runner {
         let values = definition::parse(&self.settings, &*class, &connector)?;
         self.settings.budget.confine(&mut connector);
         self.settings.budget.confine(&mut config);
-        let launch = Launch { settings: self.settings.clone(), class, id, connector, values, config };
+        let launch = Launch { settings, class, id, connector, values, config };
         Ok(match launch.class.connector_type() {
             ConnectorType::Source => AnyJob::Source(Box::new(SourceJob::new(cx, launch, is_paused))),
             ConnectorType::Sink => AnyJob::Sink(Box::new(SinkJob::new(cx, launch, is_paused))),
         })
     }
 
-    fn operate(&mut self, cx: &mut Cx<'_>, run: Run, name: Str, config: &Config, request: Request) {
+    fn operate(
+        &mut self,
+        cx: &mut Cx<'_>,
+        (run, limits): (Run, Limits),
+        name: Str,
+        config: &Config,
+        request: Request,
+    ) {
         let prepare = || {
             let class = self.class(config)?;
             request.check(&self.settings, &*class, config)?;
@@ -238,7 +271,7 @@ impl Runner {
             Ok(Err(error)) => return self.reports.push_back(Report::Done(run, Err((400, error.message)))),
             Err(panic) => return self.reports.push_back(Report::Done(run, Err((500, panic.to_string())))),
         };
-        self.start(cx, run, Unit::Connector(name.clone()), |runner, cx| {
+        self.start(cx, (run, limits), Unit::Connector(name.clone()), |runner, cx| {
             Ok(AnyJob::Operation(Box::new(Operation::new(
                 cx,
                 runner.settings.clone(),
@@ -253,13 +286,18 @@ impl Runner {
     fn start(
         &mut self,
         cx: &mut Cx<'_>,
-        run: Run,
+        (run, Limits { mut confinement, .. }): (Run, Limits),
         unit: Unit,
         create: impl FnOnce(&Self, &mut Cx<'_>) -> Result<AnyJob, Error>,
     ) {
         assert!(!self.slots.contains_key(&run), "{run:?} is started twice");
         let first = cx.effects.len();
         let created = create(self, cx);
+        let created = confinement
+            .as_mut()
+            .map_or(Ok(()), |confinement| confinement.check(cx, first))
+            .map_err(Error::new)
+            .and(created);
         self.routes.on_effects(run, &cx.effects[first..]);
         match created {
             Ok(job) => {
@@ -267,7 +305,15 @@ impl Runner {
                 let abandon_at = is_operation.then(|| cx.now.monotonic.after_ms(OPERATION_TIMEOUT_MS));
                 self.slots.insert(
                     run,
-                    Slot { job, unit, deadline: None, abandon_at, ending: None, has_failed: false },
+                    Slot {
+                        job,
+                        confinement,
+                        unit,
+                        deadline: None,
+                        abandon_at,
+                        ending: None,
+                        has_failed: false,
+                    },
                 );
                 self.deliver(cx, run, Input::Start);
             }
@@ -278,11 +324,19 @@ impl Runner {
         }
     }
 
-    fn deliver(&mut self, cx: &mut Cx<'_>, run: Run, input: Input) {
+    fn deliver(&mut self, cx: &mut Cx<'_>, run: Run, mut input: Input) {
         let Some(slot) = self.slots.get_mut(&run) else { return };
+        if let Some(Err(reason)) =
+            slot.confinement.as_mut().map(|confinement| confinement.filter(cx, &mut input))
+        {
+            return self.deny(cx, run, &reason);
+        }
         let first = cx.effects.len();
         let result = slot.job.get_mut().handle(cx, &mut Outbox { run, reports: &mut self.reports }, input);
         self.routes.on_effects(run, &cx.effects[first..]);
+        if let Some(Err(reason)) = slot.confinement.as_mut().map(|confinement| confinement.check(cx, first)) {
+            return self.deny(cx, run, &reason);
+        }
         if let Err(error) = result {
             return self.fail(cx, run, &error);
         }
@@ -300,6 +354,15 @@ impl Runner {
             previous.inspect(|at| _ = self.deadlines.remove(&(*at, run)));
             self.deadlines.extend(deadline.map(|at| (at, run)));
         }
+    }
+
+    /// Ends a run without a last flush or commit, which would need the same permissions.
+    fn deny(&mut self, cx: &mut Cx<'_>, run: Run, reason: &str) {
+        let slot = self.slots.get_mut(&run).expect("it was just running");
+        slot.ending.get_or_insert_with(|| {
+            State::Failed(format!("org.apache.kafka.common.errors.AuthorizationException: {reason}"))
+        });
+        self.end(cx, run);
     }
 
     fn fail(&mut self, cx: &mut Cx<'_>, run: Run, error: &Error) {
@@ -345,6 +408,19 @@ impl Runner {
             }
             (_, ending) => Report::State(run, ending.unwrap_or(State::Stopped)),
         });
+    }
+}
+
+fn run_of(order: &Order) -> Run {
+    match order {
+        Order::StartConnector { run, .. }
+        | Order::StartTask { run, .. }
+        | Order::Pause(run, _)
+        | Order::Proceed(run)
+        | Order::Stop(run)
+        | Order::Fence { run, .. }
+        | Order::ReadOffsets { run, .. }
+        | Order::AlterOffsets { run, .. } => *run,
     }
 }
 

@@ -58,6 +58,9 @@ pub struct RunnerSettings {
     pub flaw: Option<Flaw>,
     #[doc(hidden)]
     pub budget: Budget,
+    /// Whether connectors are kept from the worker's own topics and group, as they are if its API has authentication.
+    #[doc(hidden)]
+    pub reserves_state: bool,
     pub(crate) properties: Config,
     pub(crate) group_id: Str,
     pub(crate) offsets: WorkerOffsets,
@@ -146,6 +149,7 @@ impl RunnerSettings {
             cluster: DEFAULT_CLUSTER.into(),
             access: Access::default(),
             flaw: None,
+            reserves_state: false,
             budget: Budget::from_config(properties)?,
             properties: properties.clone(),
             group_id: is_distributed.then(|| values.text("group.id")).flatten().unwrap_or_default().into(),

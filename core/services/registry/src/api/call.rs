@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use klamm_service::Principal;
+use klamm_service::access::{AclView, Kind};
 
 use super::request::{Request, Selector};
 use super::response::Response;
@@ -22,6 +23,7 @@ pub(crate) struct Sources<'a> {
     pub(crate) parser: &'a mut Parser,
     pub(crate) config: &'a RegistryConfig,
     pub(crate) cluster_id: &'a str,
+    pub(crate) acls: Option<&'a AclView>,
     /// Set only by an injected bug.
     pub(crate) skips_compatibility: bool,
 }
@@ -32,6 +34,7 @@ pub(crate) struct Call<'a> {
     pub(super) parser: &'a mut Parser,
     pub(super) config: &'a RegistryConfig,
     pub(super) cluster_id: &'a str,
+    acls: Option<&'a AclView>,
     pub(super) skips_compatibility: bool,
     /// To be written in one transaction, unless the handler fails.
     pub(super) records: Vec<Record>,
@@ -39,13 +42,19 @@ pub(crate) struct Call<'a> {
 
 impl<'a> Call<'a> {
     pub(crate) fn new(request: &'a Request, sources: Sources<'a>) -> Self {
-        let Sources { state, parser, config, cluster_id, skips_compatibility } = sources;
-        Self { request, state, parser, config, cluster_id, skips_compatibility, records: Vec::new() }
+        let Sources { state, parser, config, cluster_id, acls, skips_compatibility } = sources;
+        Self { request, state, parser, config, cluster_id, acls, skips_compatibility, records: Vec::new() }
     }
 
     pub(super) fn may(&self, operation: Operation, name: &str) -> bool {
         let caller = &self.request.head.caller;
         self.config.permissions.as_ref().is_none_or(|permissions| permissions.allows(caller, operation, name))
+            && AclView::allows(
+                self.acls,
+                caller.actor.as_ref(),
+                operation.in_acls(),
+                &Kind::Subject.named(name),
+            )
     }
 
     pub(super) fn require(&self, operation: Operation, name: &str) -> Result<()> {

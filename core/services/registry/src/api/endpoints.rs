@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use klamm_schema::Format;
+use klamm_service::access::{Kind, Need, RouteAccess};
 use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ALLOW, CONTENT_TYPE};
 use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
@@ -15,6 +16,7 @@ use super::{compatibility, delete, ids, openapi, register, settings, subjects};
 use crate::error::{Code, Result};
 use crate::model::record::Record;
 use crate::model::subject::{self, DEFAULT_CONTEXT};
+use crate::permissions::Operation;
 
 #[derive(Debug)]
 pub(crate) struct Endpoint {
@@ -22,6 +24,8 @@ pub(crate) struct Endpoint {
     pub(super) path: &'static str,
     pub(super) query: &'static [&'static str],
     pub(crate) access: Access,
+    /// On the subject or context in the path. Without one, the handler leaves out each subject that the caller may not read.
+    permission: Option<Operation>,
     handler: fn(&mut Call<'_>) -> Result<Response>,
     pub(super) summary: &'static str,
     /// The schemas of the request body and of the response body in the description. Empty if there is no body.
@@ -34,9 +38,18 @@ pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
     ENDPOINTS.iter().map(|endpoint| (endpoint.method, endpoint.path))
 }
 
+macro_rules! permission {
+    (Each) => {
+        None
+    };
+    ($operation:ident) => {
+        Some(Operation::$operation)
+    };
+}
+
 macro_rules! endpoints {
     ($(
-        $method:ident $path:literal [$($query:ident)*] => $access:ident $handler:path,
+        $method:ident $path:literal [$($query:ident)*] needs $permission:ident => $access:ident $handler:path,
         $summary:literal, $request:literal -> $response:literal;
     )*) => {
         pub(super) static ENDPOINTS: &[Endpoint] = &[$(Endpoint {
@@ -44,6 +57,7 @@ macro_rules! endpoints {
             path: $path,
             query: &[$(stringify!($query)),*],
             access: Access::$access,
+            permission: permission!($permission),
             handler: $handler,
             summary: $summary,
             bodies: ($request, $response),
@@ -52,81 +66,81 @@ macro_rules! endpoints {
 }
 
 endpoints! {
-    GET "/" [] => Constant root,
+    GET "/" [] needs Each => Constant root,
         "Check that the registry responds", "" -> "Empty";
-    GET "/openapi.json" [] => Constant description,
+    GET "/openapi.json" [] needs Each => Constant description,
         "Get this description", "" -> "Empty";
-    GET "/v1/metadata/id" [] => Read cluster,
+    GET "/v1/metadata/id" [] needs Each => Read cluster,
         "Get the cluster id", "" -> "ClusterId";
-    GET "/v1/metadata/version" [] => Constant version,
+    GET "/v1/metadata/version" [] needs Each => Constant version,
         "Get the server version", "" -> "ServerVersion";
-    GET "/schemas/types" [] => Constant types,
+    GET "/schemas/types" [] needs Each => Constant types,
         "List the schema types", "" -> "Names";
-    GET "/schemas" [subjectPrefix deleted latestOnly offset limit] => Read subjects::schemas,
+    GET "/schemas" [subjectPrefix deleted latestOnly offset limit] needs Each => Read subjects::schemas,
         "List versions with their schemas", "" -> "Versions";
-    GET "/schemas/ids/{id}" [subject format fetchMaxId] => Immutable ids::schema,
+    GET "/schemas/ids/{id}" [subject format fetchMaxId] needs Each => Immutable ids::schema,
         "Get a schema by id", "" -> "Schema";
-    GET "/schemas/ids/{id}/schema" [subject format] => Immutable ids::text,
+    GET "/schemas/ids/{id}/schema" [subject format] needs Each => Immutable ids::text,
         "Get the text of a schema by id", "" -> "Text";
-    GET "/schemas/ids/{id}/subjects" [subject deleted offset limit] => Read ids::subjects,
+    GET "/schemas/ids/{id}/subjects" [subject deleted offset limit] needs Each => Read ids::subjects,
         "List the subjects that have an id", "" -> "Names";
-    GET "/schemas/ids/{id}/versions" [subject deleted offset limit] => Read ids::versions,
+    GET "/schemas/ids/{id}/versions" [subject deleted offset limit] needs Each => Read ids::versions,
         "List the versions that have an id", "" -> "SubjectVersions";
-    GET "/schemas/guids/{guid}" [format] => Immutable ids::by_guid,
+    GET "/schemas/guids/{guid}" [format] needs Each => Immutable ids::by_guid,
         "Get a schema by guid", "" -> "Schema";
-    GET "/schemas/guids/{guid}/ids" [] => Read ids::ids_of_guid,
+    GET "/schemas/guids/{guid}/ids" [] needs Each => Read ids::ids_of_guid,
         "List the ids of a guid", "" -> "ContextIds";
-    GET "/subjects" [subjectPrefix deleted deletedOnly offset limit] => Read subjects::list,
+    GET "/subjects" [subjectPrefix deleted deletedOnly offset limit] needs Each => Read subjects::list,
         "List subjects", "" -> "Names";
-    POST "/subjects/{subject}" [normalize deleted format] => Read register::look_up,
+    POST "/subjects/{subject}" [normalize deleted format] needs Read => Read register::look_up,
         "Look up a schema in a subject", "Submission" -> "Version";
-    DELETE "/subjects/{subject}" [permanent] => Write delete::subject,
+    DELETE "/subjects/{subject}" [permanent] needs Delete => Write delete::subject,
         "Delete a subject", "" -> "Numbers";
-    GET "/subjects/{subject}/metadata" [key value deleted format] => Read subjects::with_metadata,
+    GET "/subjects/{subject}/metadata" [key value deleted format] needs Read => Read subjects::with_metadata,
         "Get the latest version with given metadata", "" -> "Version";
-    GET "/subjects/{subject}/versions" [deleted deletedOnly offset limit] => Read subjects::versions,
+    GET "/subjects/{subject}/versions" [deleted deletedOnly offset limit] needs Read => Read subjects::versions,
         "List the versions of a subject", "" -> "Numbers";
-    POST "/subjects/{subject}/versions" [normalize format] => RepeatableWrite register::register,
+    POST "/subjects/{subject}/versions" [normalize format] needs Write => RepeatableWrite register::register,
         "Register a schema", "Submission" -> "Version";
-    GET "/subjects/{subject}/versions/{version}" [deleted format] => Read subjects::version,
+    GET "/subjects/{subject}/versions/{version}" [deleted format] needs Read => Read subjects::version,
         "Get a version", "" -> "Version";
-    DELETE "/subjects/{subject}/versions/{version}" [permanent] => Write delete::version,
+    DELETE "/subjects/{subject}/versions/{version}" [permanent] needs Delete => Write delete::version,
         "Delete a version", "" -> "Number";
-    GET "/subjects/{subject}/versions/{version}/schema" [deleted format] => Read subjects::version_text,
+    GET "/subjects/{subject}/versions/{version}/schema" [deleted format] needs Read => Read subjects::version_text,
         "Get the text of a version", "" -> "Text";
-    GET "/subjects/{subject}/versions/{version}/referencedby" [offset limit] => Read subjects::referenced_by,
+    GET "/subjects/{subject}/versions/{version}/referencedby" [offset limit] needs Read => Read subjects::referenced_by,
         "List the ids that refer to a version", "" -> "Numbers";
-    POST "/compatibility/subjects/{subject}/versions" [normalize verbose] => Read compatibility::test_subject,
+    POST "/compatibility/subjects/{subject}/versions" [normalize verbose] needs Read => Read compatibility::test_subject,
         "Test a schema against a subject", "Submission" -> "Verdict";
-    POST "/compatibility/subjects/{subject}/versions/{version}" [normalize verbose] => Read compatibility::test_version,
+    POST "/compatibility/subjects/{subject}/versions/{version}" [normalize verbose] needs Read => Read compatibility::test_version,
         "Test a schema against a version", "Submission" -> "Verdict";
-    GET "/config" [defaultToGlobal] => Read settings::config,
+    GET "/config" [defaultToGlobal] needs Each => Read settings::config,
         "Get the global settings", "" -> "Config";
-    PUT "/config" [] => RepeatableWrite settings::set_config,
+    PUT "/config" [] needs Configure => RepeatableWrite settings::set_config,
         "Change the global settings", "ConfigChange" -> "ConfigChange";
-    DELETE "/config" [] => Write settings::delete_config,
+    DELETE "/config" [] needs Configure => Write settings::delete_config,
         "Delete the global settings", "" -> "Config";
-    GET "/config/{subject}" [defaultToGlobal] => Read settings::config,
+    GET "/config/{subject}" [defaultToGlobal] needs Read => Read settings::config,
         "Get a subject's settings", "" -> "Config";
-    PUT "/config/{subject}" [] => RepeatableWrite settings::set_config,
+    PUT "/config/{subject}" [] needs Configure => RepeatableWrite settings::set_config,
         "Change a subject's settings", "ConfigChange" -> "ConfigChange";
-    DELETE "/config/{subject}" [] => Write settings::delete_config,
+    DELETE "/config/{subject}" [] needs Configure => Write settings::delete_config,
         "Delete a subject's settings", "" -> "Config";
-    GET "/mode" [defaultToGlobal] => Read settings::mode,
+    GET "/mode" [defaultToGlobal] needs Each => Read settings::mode,
         "Get the global mode", "" -> "Mode";
-    PUT "/mode" [force] => RepeatableWrite settings::set_mode,
+    PUT "/mode" [force] needs Configure => RepeatableWrite settings::set_mode,
         "Set the global mode", "Mode" -> "Mode";
-    DELETE "/mode" [] => Write settings::delete_mode,
+    DELETE "/mode" [] needs Configure => Write settings::delete_mode,
         "Delete the global mode", "" -> "Mode";
-    GET "/mode/{subject}" [defaultToGlobal] => Read settings::mode,
+    GET "/mode/{subject}" [defaultToGlobal] needs Read => Read settings::mode,
         "Get a subject's mode", "" -> "Mode";
-    PUT "/mode/{subject}" [force] => RepeatableWrite settings::set_mode,
+    PUT "/mode/{subject}" [force] needs Configure => RepeatableWrite settings::set_mode,
         "Set a subject's mode", "Mode" -> "Mode";
-    DELETE "/mode/{subject}" [] => Write settings::delete_mode,
+    DELETE "/mode/{subject}" [] needs Configure => Write settings::delete_mode,
         "Delete a subject's mode", "" -> "Mode";
-    GET "/contexts" [offset limit] => Read subjects::contexts,
+    GET "/contexts" [offset limit] needs Each => Read subjects::contexts,
         "List contexts", "" -> "Names";
-    DELETE "/contexts/{context}" [] => RepeatableWrite delete::context,
+    DELETE "/contexts/{context}" [] needs Delete => RepeatableWrite delete::context,
         "Delete an empty context", "" -> "";
 }
 
@@ -172,6 +186,24 @@ pub(crate) fn route(
     let endpoint = RouteTable::new(ENDPOINTS).find(head.method.as_str(), path).map_err(rejection)?;
     let arguments = endpoint.parameters().map(|(index, name)| (name, path[index].to_string())).collect();
     Ok((endpoint, Request { head, body, context, arguments, declared: endpoint.query }))
+}
+
+/// The declaration of a request's endpoint. Handlers also check the targets of aliases and references.
+pub(crate) fn declared(head: &RequestHead) -> RouteAccess {
+    let Ok((endpoint, request)) = route(Box::new(head.clone()), Bytes::new()) else {
+        return Need::Authentication.into();
+    };
+    let scope = match request.argument("context") {
+        "" => request.scope(),
+        context => {
+            subject::qualify(&subject::context_name(context).unwrap_or_else(|_| DEFAULT_CONTEXT.into()), "")
+        }
+    };
+
+    let need = endpoint.permission.map_or(Need::Authentication, |operation| {
+        Need::Permission(operation.in_acls(), Kind::Subject.named(&scope))
+    });
+    RouteAccess { is_change: endpoint.access.is_write(), ..need.into() }
 }
 
 fn rejection(error: RouteError) -> Response {
@@ -228,6 +260,7 @@ mod tests {
 
         let (state, mut parser, config) = Default::default();
         let sources = Sources {
+            acls: None,
             state: &state,
             parser: &mut parser,
             config: &config,

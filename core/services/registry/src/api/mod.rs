@@ -17,6 +17,6 @@ mod tests;
 
 pub(crate) use call::{Call, Sources};
 pub use endpoints::routes;
-pub(crate) use endpoints::{Endpoint, route};
+pub(crate) use endpoints::{Endpoint, declared, route};
 pub(crate) use request::{Access, Request};
 pub(crate) use response::Response;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use klamm_common::types::Offset;
+use klamm_service::access::{Actor, ON_BEHALF_OF};
 use klamm_service::http::header::EXPECT;
 use klamm_service::http::{HeaderName, HeaderValue};
 use klamm_service::{Caller, Principal, Proof, RequestHead, ResponseHead};
@@ -47,13 +48,17 @@ pub(super) fn to_leader(head: &RequestHead, url: &str, timeout: Duration) -> Res
         let name = STANDARD.encode(head.caller.principal.as_ref().map_or("", |principal| &principal.name));
         forwarded.headers.insert(PRINCIPAL, HeaderValue::try_from(name).expect("Base64 is ASCII"));
     }
+    forwarded.forward_as(&head.caller);
     Ok(forwarded)
 }
 
-/// Replaces the caller by the one that a follower has named.
+/// Replaces the caller by the one that a follower or another service has named.
 pub(super) fn restore_caller(head: &mut RequestHead, permissions: &Permissions) -> Result<()> {
-    let Some(value) = head.headers.get(PRINCIPAL) else { return Ok(()) };
-    let name = STANDARD.decode(value).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+    let name = match (head.headers.get(PRINCIPAL), head.headers.get(ON_BEHALF_OF)) {
+        (Some(value), _) => STANDARD.decode(value).ok().and_then(|bytes| String::from_utf8(bytes).ok()),
+        (None, Some(value)) => Actor::decode(value.as_bytes()).map(|actor| actor.name.to_string()),
+        (None, None) => return Ok(()),
+    };
     let name = name.ok_or_else(|| Code::BadRequest.because("The header Klamm-Principal is invalid."))?;
     let principal = (!name.is_empty()).then(|| Principal::user(name));
     if principal == head.caller.principal {

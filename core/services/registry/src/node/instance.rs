@@ -27,6 +27,7 @@ pub(super) struct Instance {
     pub(super) election: Election,
     pub(super) writer: Writer,
     setup: Option<TopicSetup>,
+    acls: Option<klamm_service::access::AclView>,
     /// Whether this input has completed a write.
     has_read_back: bool,
     is_stopping: bool,
@@ -41,12 +42,14 @@ impl Instance {
             log: Log::default(),
             election: Election::default(),
             writer: Writer::default(),
+            acls: None,
             has_read_back: false,
             is_stopping: false,
         }
     }
 
     pub(super) fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) -> Changes {
+        self.acls.clone_from(&cx.acls);
         self.drive_setup(cx, input);
         self.log.topic.iter_mut().for_each(|topic| topic.drive(cx, input));
         let mut changes = Changes::default();
@@ -97,6 +100,7 @@ impl Instance {
             parser: &mut self.log.parser,
             config: &self.config,
             cluster_id: &self.topic.cluster_id,
+            acls: self.acls.as_ref(),
             skips_compatibility: is_repeated
                 && RegistryFlaw::CompatibilityCheckedOnce.is_on(self.config.flaw),
         };

@@ -165,6 +165,10 @@ impl Service for Registry {
         earliest([self.instance.next_deadline(), self.wake_at, self.halt_at])
     }
 
+    fn access(&self, request: &RequestHead) -> Option<klamm_service::access::RouteAccess> {
+        Some(api::declared(request))
+    }
+
     fn is_ready(&self) -> bool {
         self.instance.log.is_loaded()
     }

@@ -44,6 +44,8 @@ pub(super) struct Instance {
     /// Tells it apart from earlier and later instances with its name.
     pub(super) claim: Str,
     pub(super) creator: Secret,
+    /// Its creator, whose permissions apply in the registry.
+    pub(super) actor: Option<klamm_service::access::Actor>,
     /// The token with which the consumer authenticates, if it uses its creator's.
     pub(super) token: Option<Secret>,
     pub(super) format: Format,
@@ -86,6 +88,7 @@ impl Instance {
             name,
             claim: format!("{:016x}{:016x}", cx.rng.bits(), cx.rng.bits()).into(),
             creator: creator(&request.head.caller),
+            actor: request.head.caller.actor.clone(),
             token,
             format: settings.format,
             consumer: consumer.expect(HAS_CLUSTER),

@@ -178,6 +178,7 @@ impl Proxy {
                 .because("another user has created this consumer instance")
                 .into());
         }
+
         let id = instance.consumer.id();
         request.instance = Some(id);
         self.instance(id).attach(cx, request);

@@ -16,7 +16,7 @@ use crate::error::{Code, Error, Step, Stop};
 use crate::formats::{Format, write_base64, write_json};
 use crate::proxy::{Part, Proxy};
 use crate::request::{Request, Response};
-use crate::schemas::Schemas;
+use crate::schemas::{Schemas, User};
 
 /// How often a first poll checks whether the consumer has reached the end of its partitions.
 const START_CHECK_MS: u32 = 50;
@@ -112,7 +112,7 @@ impl Proxy {
         }
         let mut page = Page {
             format: instance.format,
-            part: Part::Instance(id),
+            user: User { part: Part::Instance(id), actor: instance.actor.clone(), may_write: None },
             schemas: &mut self.schemas,
             out: vec![b'['],
         };
@@ -168,7 +168,7 @@ impl Instance {
 /// The body of a poll's response.
 struct Page<'a> {
     format: Format,
-    part: Part,
+    user: User,
     schemas: &'a mut Schemas,
     out: Vec<u8>,
 }
@@ -236,7 +236,7 @@ impl Page<'_> {
                     .map_err(|error| Code::CONVERSION.because(format_args!("invalid JSON: {error}")))?;
                 self.write(json.get());
             }
-            (_, Some(bytes)) => self.schemas.decode(cx, self.part, (bytes, header), &mut self.out)?,
+            (_, Some(bytes)) => self.schemas.decode(cx, &self.user, (bytes, header), &mut self.out)?,
         }
         Ok(())
     }

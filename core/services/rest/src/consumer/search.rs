@@ -312,6 +312,10 @@ impl Proxy {
         body: Bytes,
     ) -> ExchangeId {
         head.headers.insert(CLAIM, header_value(&claim.id));
+        head.sign();
+        if request.head.caller.proof == Some(Proof::Certificate) {
+            head.forward_as(&request.head.caller);
+        }
         let id = cx.request(head, Body::Full(body));
         self.consumers.outgoing.insert(id, request.id);
         id

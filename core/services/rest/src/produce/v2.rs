@@ -11,9 +11,9 @@ use super::{
 };
 use crate::error::{Code, Error, Step};
 use crate::formats::{Encoder, Format, write_json};
-use crate::proxy::{Part, Proxy};
+use crate::proxy::Proxy;
 use crate::request::{Request, Response, V2};
-use crate::schemas::Spec;
+use crate::schemas::{Spec, User};
 
 #[derive(Deserialize)]
 struct Body<'a> {
@@ -61,8 +61,8 @@ impl Proxy {
         )?;
         let has_values = records.iter().any(|it| it.value.is_some());
         let value = spec(format, false, body.value_schema, body.value_schema_id, has_values)?;
-        let (key, _) = self.schemas.encoder(cx, Part::Request(request.id), topic, &key)?;
-        let (value, _) = self.schemas.encoder(cx, Part::Request(request.id), topic, &value)?;
+        let (key, _) = self.schemas.encoder(cx, &User::of(request), topic, &key)?;
+        let (value, _) = self.schemas.encoder(cx, &User::of(request), topic, &value)?;
         let mut prepared = Vec::with_capacity(records.len());
         for (index, record) in records.into_iter().enumerate() {
             let located =

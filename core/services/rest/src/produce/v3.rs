@@ -11,9 +11,9 @@ use serde_json::value::RawValue;
 use super::{Batch, Bounded, Headers, Outcome, Prepared, RECORDS_MAX, convert_headers, no_records, parse};
 use crate::error::{Code, Error, Step, Stop};
 use crate::formats::{Encoder, Format, write_json};
-use crate::proxy::{Part, Proxy};
+use crate::proxy::Proxy;
 use crate::request::{JSON, Request, Response};
-use crate::schemas::{Schemas, Spec};
+use crate::schemas::{Schemas, Spec, User};
 
 #[derive(Deserialize)]
 struct Entries<'a> {
@@ -100,7 +100,7 @@ type Encoded<'a> = (Option<Cow<'a, [u8]>>, Option<DataEcho>);
 
 /// Converts consecutive records, which usually have the same schemas.
 pub(super) struct Converter {
-    part: Part,
+    user: User,
     topic: Str,
     /// For the value and for the key.
     last: [Option<(Spec, Encoder, Option<Str>)>; 2],
@@ -108,7 +108,7 @@ pub(super) struct Converter {
 
 impl Converter {
     pub(super) fn new(request: &Request) -> Result<Self, Error> {
-        Ok(Self { part: Part::Request(request.id), topic: request.topic()?.clone(), last: [None, None] })
+        Ok(Self { user: User::of(request), topic: request.topic()?.clone(), last: [None, None] })
     }
 
     /// `None` while a schema is pending.
@@ -170,7 +170,7 @@ impl Converter {
         let (_, encoder, subject) = match &mut self.last[usize::from(is_key)] {
             Some(last) if last.0 == spec => last,
             last => {
-                let (encoder, subject) = schemas.encoder(cx, self.part, &self.topic, &spec)?;
+                let (encoder, subject) = schemas.encoder(cx, &self.user, &self.topic, &spec)?;
                 last.insert((spec, encoder, subject))
             }
         };

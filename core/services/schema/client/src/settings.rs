@@ -28,6 +28,12 @@ pub struct Settings {
     pub timeout: Duration,
     /// How long the latest version of a subject is cached.
     pub latest_ttl: Duration,
+    /// Whether the URLs are from the service's own configuration, so that they may get its credentials.
+    #[doc(hidden)]
+    pub is_signed: bool,
+    /// The user whose permissions apply in the registry.
+    #[doc(hidden)]
+    pub on_behalf_of: Option<klamm_service::access::Actor>,
 }
 
 impl Settings {
@@ -37,7 +43,14 @@ impl Settings {
     /// A URL is invalid. The message does not repeat it.
     pub fn new(urls: &str) -> Result<Self, String> {
         let (timeout, latest_ttl) = (Duration::from_secs(30), Duration::from_secs(60));
-        let mut settings = Self { urls: Vec::new(), authorization: None, timeout, latest_ttl };
+        let mut settings = Self {
+            urls: Vec::new(),
+            authorization: None,
+            timeout,
+            latest_ttl,
+            is_signed: false,
+            on_behalf_of: None,
+        };
         for url in urls.split(',').map(str::trim).filter(|url| !url.is_empty()) {
             let (url, user) =
                 split_url(url).ok_or("a registry URL must have the form http[s]://HOST[:PORT][/PATH]")?;

@@ -156,6 +156,10 @@ impl Transport {
         let method = if query.body.is_some() { Method::POST } else { Method::GET };
         let mut head = RequestHead::new(method, uri.ok_or_else(rejected)?).header(ACCEPT, MEDIA_TYPE);
         head.timeout = self.settings.timeout;
+        if self.settings.is_signed {
+            head.sign();
+        }
+        self.settings.on_behalf_of.iter().for_each(|actor| head.sign_for(actor));
         head.headers.extend(query.body.as_ref().map(|_| (CONTENT_TYPE, MEDIA_TYPE)));
         head.headers.extend(self.settings.authorization.clone().map(|value| (AUTHORIZATION, value)));
         let id = cx.request(head, Body::Full(query.body.clone().unwrap_or_default()));

@@ -218,6 +218,17 @@ impl Config {
         self.thread.registry.as_ref().ok_or_else(|| Code::STATEMENT.because(why))
     }
 
+    /// The settings of a registry client that has a user's permissions.
+    pub(crate) fn registry_for(
+        &self,
+        actor: Option<&klamm_service::access::Actor>,
+    ) -> Option<klamm_schema_client::Settings> {
+        let mut settings = self.thread.registry.clone()?;
+        settings.on_behalf_of = actor.cloned();
+        settings.is_signed = true;
+        Some(settings)
+    }
+
     pub(crate) fn thread_config(&self, application_id: Str, settings: &Settings) -> ThreadConfig {
         let number = |name: &str| settings.number(name).map(|value| value.clamp(-1, i32::MAX.into()));
         let mut thread = self.thread.clone();

@@ -8,7 +8,7 @@ use klamm_service::http::header::LOCATION;
 use klamm_service::http::{HeaderValue, StatusCode};
 use klamm_service::{Body, Bytes, RequestHead, ResponseHead, Str, Timestamp};
 use klamm_sql::Settings;
-use klamm_streams_runtime::{Query, QueryRouter};
+use klamm_streams_runtime::QueryRouter;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -23,8 +23,6 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Kafka counts as unhealthy if it does not respond in this time.
 const HEALTH_MS: i64 = 3_000;
 const TERMINATE_ID: &str = "terminate/CLUSTER/execute";
-/// The stores from which pull queries read a table. The version of the commands fixes their names.
-const PULL_STORES: [&str; 2] = ["aggregate", "result"];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Endpoint {
@@ -102,7 +100,8 @@ impl Endpoint {
         Ok(())
     }
 
-    /// Another server reads state for a pull query, with the credentials of its caller.
+    /// Another server reads state for a pull query. A store has values before HAVING and the projection, so the permission to read
+    /// the table is not enough. A sender that is not known as a server must be allowed to read the query's sources.
     fn serve_state(&self, io: &mut Io<'_, '_>) -> Step {
         let (config, group) =
             (&io.node.config, self.head.query(QueryRouter::APPLICATION).next().unwrap_or_default());
@@ -111,11 +110,9 @@ impl Endpoint {
         let Some(query) = query else {
             return fail(Code::NOT_FOUND, "this server does not know the query yet");
         };
-        // Any store but that of the table has rows of the query's sources.
-        let is_result = PULL_STORES.contains(&&*request::parse::<Query>(&self.body)?.store);
-        let tables =
-            query.sink.as_ref().filter(|_| is_result).map_or(&query.sources[..], std::slice::from_ref);
-        tables.iter().try_for_each(|source| io.authorize(Operation::Read, &source.topic))?;
+        if !io.is_trusted() && settled(io.authorize_administration())?.is_err() {
+            query.sources.iter().try_for_each(|source| io.authorize(Operation::Read, &source.topic))?;
+        }
         io.node.router.serve(io.cx, &mut io.node.queries, io.waits.id, &self.head, &self.body);
         Ok(())
     }
@@ -199,9 +196,23 @@ fn cluster_status(io: &mut Io<'_, '_>) -> Step<Value> {
 
 fn status(io: &mut Io<'_, '_>, id: Option<&str>) -> Step<Value> {
     io.catch_up()?;
-    let statuses = &io.node.log.state.statuses;
+    let sees_all = io.may(Operation::Describe, &crate::permissions::server());
+    let is_visible = |id: &str, done: &Done| {
+        sees_all
+            || done.user.as_ref() == io.actor().map(|actor| &actor.name)
+            || id.split('/').nth(1).is_some_and(|name| io.sees(name.trim_matches('`')))
+    };
+    let statuses: std::collections::BTreeMap<_, _> = io
+        .node
+        .log
+        .state
+        .statuses
+        .iter()
+        .filter(|(id, done)| is_visible(id, done))
+        .map(|(id, done)| (&**id, done))
+        .collect();
     let Some(id) = id else {
-        let all: Map<_, _> = statuses.keys().map(|id| (id.clone(), "SUCCESS".into())).collect();
+        let all: Map<_, _> = statuses.keys().map(|id| ((*id).to_owned(), "SUCCESS".into())).collect();
         return Ok(json!({"commandStatuses": all}));
     };
     let plain = |id: &str| id.replace('`', "");

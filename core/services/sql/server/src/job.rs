@@ -9,10 +9,13 @@ use std::time::Duration;
 use klamm_client::admin::{AdminCall, AdminError, AdminReply, CallId};
 use klamm_client::producer::ProducerRecord;
 use klamm_schema_client::{Choice, Registry, Writer};
+use klamm_service::access::{Kind, Resource};
 use klamm_service::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use klamm_service::http::{HeaderValue, Method, StatusCode};
 use klamm_service::state_topic::Ticket;
-use klamm_service::{Body, ClientId, Collected, Cx, ExchangeId, RequestHead, Str, Timestamp, earliest};
+use klamm_service::{
+    Body, Caller, ClientId, Collected, Cx, ExchangeId, RequestHead, Str, Timestamp, earliest,
+};
 use klamm_streams_runtime::Answer;
 use klamm_wire::ErrorCode;
 use serde_json::Value;
@@ -52,6 +55,9 @@ pub(crate) struct Waits {
     /// The job's exchange.
     pub(crate) id: ExchangeId,
     pub(crate) session: ClientId,
+    pub(crate) caller: Caller,
+    /// The permissions that it has used.
+    pub(crate) granted: BTreeSet<(Operation, Resource)>,
     /// The caller's credentials, for other servers.
     pub(crate) authorization: Option<HeaderValue>,
     /// When the job fails if it is still waiting.
@@ -72,10 +78,17 @@ pub(crate) struct Waits {
 }
 
 impl Waits {
-    pub(crate) fn new(id: ExchangeId, session: ClientId, authorization: Option<HeaderValue>) -> Self {
+    pub(crate) fn new(
+        id: ExchangeId,
+        session: ClientId,
+        caller: Caller,
+        authorization: Option<HeaderValue>,
+    ) -> Self {
         Self {
             id,
             session,
+            caller,
+            granted: BTreeSet::new(),
             authorization,
             deadline: None,
             wake_at: None,
@@ -236,6 +249,9 @@ impl Io<'_, '_> {
 
     /// Fails unless the caller's ACLs allow the operation on the topic.
     pub(crate) fn authorize(&mut self, operation: Operation, name: &str) -> Step {
+        if self.actor().is_some() {
+            return self.require(operation, Kind::TOPIC.named(name));
+        }
         let cache_ms = self.node.config.authorization_cache_ms.into();
         let is_valid = |it: &Topic| it.allows(operation) && self.now() < it.described_at.after_ms(cache_ms);
         if self.is_trusted() || self.node.sessions.known_topic(self.waits.session, name).is_some_and(is_valid)
@@ -263,11 +279,14 @@ impl Io<'_, '_> {
 
     /// For what affects all users. A caller that may write to the command topic could do anything in any case.
     pub(crate) fn authorize_administration(&mut self) -> Step {
-        self.authorize(Operation::Write, &self.node.config.command_topic())
+        match self.actor() {
+            Some(_) => self.require(Operation::Alter, crate::permissions::server()),
+            None => self.authorize(Operation::Write, &self.node.config.command_topic()),
+        }
     }
 
     /// Whether the job has the server's own permissions.
-    fn is_trusted(&self) -> bool {
+    pub(crate) fn is_trusted(&self) -> bool {
         self.waits.session == self.node.sessions.own
     }
 
@@ -286,6 +305,7 @@ impl Io<'_, '_> {
         let json = HeaderValue::from_static(JSON);
         let mut head = RequestHead::new(request.method.clone(), uri).header(ACCEPT, json.clone());
         head.timeout = request.timeout;
+        self.actor().into_iter().for_each(|actor| head.sign_for(actor));
         head.headers.extend(request.body.as_ref().map(|_| (CONTENT_TYPE, json)));
         head.headers.extend(request.authorization.clone().map(|value| (AUTHORIZATION, value)));
         let body = request.body.as_ref().map(Value::to_string).unwrap_or_default();
@@ -301,7 +321,7 @@ impl Io<'_, '_> {
         call: impl FnOnce(&mut Cx<'_, ()>, Option<&mut Registry>) -> T,
     ) -> T {
         if self.waits.registry.is_none() {
-            self.waits.registry = self.node.config.thread.registry.clone().map(Registry::new);
+            self.waits.registry = self.node.config.registry_for(self.actor()).map(Registry::new);
         }
         call(self.cx, self.waits.registry.as_mut())
     }

@@ -24,6 +24,8 @@ mod job;
 mod kafka;
 mod log;
 mod node;
+mod peers;
+mod permissions;
 mod queries;
 mod request;
 mod results;
@@ -34,4 +36,6 @@ mod work;
 pub use config::{Config, Connect, ProcessingLogConfig};
 pub use flaw::Flaw;
 pub use log::command_record;
+#[doc(hidden)]
+pub use request::routes;
 pub use server::Server;

@@ -25,6 +25,7 @@ pub(crate) struct Transient {
     pub(crate) job: ExchangeId,
     /// The identity of its caller.
     pub(crate) owner: ClientSpec,
+    pub(crate) user: Option<klamm_service::Principal>,
     pub(crate) statement: String,
     pub(crate) sources: Vec<Arc<Source>>,
     pub(crate) is_closed: bool,

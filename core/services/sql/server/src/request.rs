@@ -2,6 +2,7 @@
 
 use klamm_common::types::Offset;
 use klamm_service::RequestHead;
+use klamm_service::access::{Need, Operation, RouteAccess};
 use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ACCEPT, HOST, ORIGIN, UPGRADE};
 use klamm_service::routes::{RouteError, RouteTable};
@@ -40,7 +41,9 @@ pub(crate) enum Path {
 /// Gets the segments of the path.
 type Parser = fn(&[&str]) -> Path;
 
-const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(&[
+const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(ENDPOINTS);
+
+const ENDPOINTS: &[(&str, &str, Parser)] = &[
     ("GET", "/", |_| Path::Root),
     ("POST", "/ksql", |_| Path::Ksql),
     ("POST", "/query", |_| Path::Query),
@@ -59,7 +62,12 @@ const ROUTES: RouteTable<(&str, &str, Parser)> = RouteTable::new(&[
     ("GET", "/is_valid_property/{name}", |path| Path::Property(path[1].into())),
     ("POST", STATE_PATH, |_| Path::State),
     ("GET", REPORTS_PATH, |_| Path::Reports),
-]);
+];
+
+/// The method and the path template of each endpoint.
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ENDPOINTS.iter().map(|(method, path, _)| (*method, *path))
+}
 
 impl Path {
     pub(crate) fn of(head: &RequestHead) -> Result<Self, Error> {
@@ -79,6 +87,35 @@ impl Path {
             Err(RouteError::MethodNotAllowed(allowed)) => {
                 Err(Code::METHOD.because(format_args!("this path needs the method {}", allowed.join(", "))))
             }
+        }
+    }
+
+    /// What the host checks. Statements have [permissions of their own](crate::permissions).
+    pub(crate) fn access(&self) -> RouteAccess {
+        let on_server = |operation| Need::Permission(operation, crate::permissions::server());
+        let need = match self {
+            Self::Root
+            | Self::Info
+            | Self::Health
+            | Self::Metadata
+            | Self::MetadataId
+            | Self::Property(_)
+            | Self::Status(_)
+            | Self::Ksql
+            | Self::Query
+            | Self::QueryStream
+            | Self::WebSocket
+            | Self::Inserts
+            | Self::CloseQuery => Need::Authentication,
+            Self::ClusterStatus => on_server(Operation::Describe),
+            Self::Terminate => on_server(Operation::Alter),
+            Self::State | Self::Reports => on_server(Operation::ClusterAction),
+        };
+        RouteAccess {
+            need,
+            is_change: matches!(self, Self::Ksql | Self::Terminate),
+            audits_itself: *self == Self::Ksql,
+            uses_kafka: !self.is_public() && !matches!(self, Self::State | Self::Reports),
         }
     }
 

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 use klamm_common::security::sasl::Credentials;
+use klamm_service::access::{Need, OwnAuthorization, RouteAccess};
 use klamm_service::http::header::{
     ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, AUTHORIZATION,
     VARY,
 };
 use klamm_service::http::{HeaderValue, Method, StatusCode};
 use klamm_service::{
-    Body, Bytes, Collected, Collector, Cx, Effect, Event, ExchangeId, Halt, HttpEffect, HttpInput, Input,
-    Metrics, RequestHead, ResponseHead, Route, Service, StoreError, Timestamp, earliest,
+    Body, Bytes, Caller, Collected, Collector, Cx, Effect, Event, ExchangeId, Halt, HttpEffect, HttpInput,
+    Input, Metrics, RequestHead, ResponseHead, Route, Service, StoreError, Timestamp, earliest,
 };
 use klamm_sql::Catalog;
 
@@ -20,6 +21,7 @@ use crate::housekeeping::{Housekeeping, TOPIC_EXISTS};
 use crate::job::{Io, JSON, Waits};
 use crate::kafka::Outcome;
 use crate::node::Node;
+use crate::peers;
 use crate::request::{self, Path};
 use crate::work::Work;
 
@@ -40,6 +42,9 @@ pub struct Server {
     bodies: Collector,
     /// The requests of web pages at other addresses, until their responses begin.
     origins: BTreeMap<ExchangeId, HeaderValue>,
+    own: OwnAuthorization,
+    /// The version of the ACLs that the jobs were last checked against.
+    acl_version: u64,
 }
 
 impl Server {
@@ -49,10 +54,19 @@ impl Server {
             cx.fail(reason);
         }
         let (bodies, node) = (Collector::new(config.body_bytes_max), Node::new(cx, config));
-        let mut server = Self { node, jobs: BTreeMap::new(), bodies, origins: BTreeMap::new() };
+        let mut server = Self {
+            node,
+            jobs: BTreeMap::new(),
+            bodies,
+            origins: BTreeMap::new(),
+            own: OwnAuthorization::new(cx),
+            acl_version: 0,
+        };
         if cx.instance.task == 0 {
             let work = Work::Housekeeping(Box::<Housekeeping>::default());
-            server.add_job(cx, HOUSEKEEPING, work, None, None).expect("the server's own session exists");
+            server
+                .add_job(cx, HOUSEKEEPING, work, None, (Caller::default(), None))
+                .expect("the server's own session exists");
         }
         server
     }
@@ -68,11 +82,11 @@ impl Server {
         id: ExchangeId,
         work: Work,
         credentials: Option<Credentials>,
-        authorization: Option<HeaderValue>,
+        (caller, authorization): (Caller, Option<HeaderValue>),
     ) -> Result<(), Error> {
         let node = &mut self.node;
         let mut waits =
-            Waits::new(id, node.sessions.attach(cx, &node.config, id, credentials)?, authorization);
+            Waits::new(id, node.sessions.attach(cx, &node.config, id, credentials)?, caller, authorization);
         waits.deadline = Some(cx.now.monotonic.after_ms(node.config.statement_timeout_ms.into()));
         self.jobs.insert(id, Job { work, waits });
         node.ready.insert(id);
@@ -131,10 +145,30 @@ impl Server {
             let why = "send your Kafka credentials: a password with Basic authentication, or a bearer token";
             let of_caller =
                 |mechanism| head.caller.credentials(mechanism).ok_or_else(|| Code::UNAUTHORIZED.because(why));
-            credentials = config.caller_mechanism.map(of_caller).transpose()?;
+            // The host has checked that the sender is a server.
+            let is_from_server = head.caller.actor.is_some() && !path.access().uses_kafka;
+            credentials = config.caller_mechanism.filter(|_| !is_from_server).map(of_caller).transpose()?;
+            if path == Path::State {
+                credentials = credentials.map(|of_caller| peers::credentials(cx, &head).unwrap_or(of_caller));
+            }
         }
-        let authorization = head.headers.get(AUTHORIZATION).cloned();
-        self.add_job(cx, id, Work::new(id, path, head, body)?, credentials, authorization)
+        let caller = (head.caller.clone(), head.headers.get(AUTHORIZATION).cloned());
+        self.add_job(cx, id, Work::new(id, path, head, body)?, credentials, caller)
+    }
+
+    /// Ends the queries and the streams of inserts whose callers have lost a permission.
+    fn recheck(&mut self, cx: &mut Cx<'_, ()>) {
+        let version = cx.acls.as_ref().map_or(0, |acls| acls.version);
+        if std::mem::replace(&mut self.acl_version, version) == version {
+            return;
+        }
+
+        for id in self.jobs.keys().copied().collect::<Vec<_>>() {
+            self.with_job(cx, id, |work, io| {
+                let lost = io.lost_permission().filter(|_| matches!(work, Work::Query(_) | Work::Inserts(_)));
+                lost.is_some_and(|error| work.fail(io, error))
+            });
+        }
     }
 
     fn drive(&mut self, cx: &mut Cx<'_, ()>, input: &mut Input<()>) {
@@ -272,6 +306,8 @@ impl Service for Server {
 
     fn handle(&mut self, cx: &mut Cx<'_, ()>, mut input: Input<()>) {
         let first_effect = cx.effects.len();
+        self.own.observe(self.node.sessions.own, &input);
+        self.recheck(cx);
         // A push query has one of these for each row.
         if let Input::Http(id, HttpInput::Writable) = input
             && let Some(job) = self.jobs.get_mut(&id)
@@ -296,6 +332,9 @@ impl Service for Server {
             _ => {}
         }
         self.settle(cx);
+        if self.node.config.caller_mechanism.is_some() {
+            peers::prove(cx, &self.own, first_effect);
+        }
         if !self.origins.is_empty() {
             self.allow_origins(&mut cx.effects[first_effect..]);
         }
@@ -311,6 +350,12 @@ impl Service for Server {
             [log.next_deadline(), sessions.next_deadline(), queries.next_deadline(), router.next_deadline()];
         let of_job = |job: &Job| [job.waits.next_deadline(), job.work.work_at(), job.work.client_deadline()];
         earliest(self.jobs.values().flat_map(of_job).chain(parts))
+    }
+
+    fn access(&self, request: &RequestHead) -> Option<RouteAccess> {
+        // Browsers send no credentials with a preflight request.
+        let other = if request.method == Method::OPTIONS { Need::Nothing } else { Need::Authentication };
+        Some(Path::of(request).map_or(other.into(), |path| path.access()))
     }
 
     fn is_ready(&self) -> bool {

@@ -52,6 +52,8 @@ pub(super) struct Output {
     /// The topic of the last record of this turn.
     last_topic: Option<(Str, TopicHandle)>,
     used: TopicUse,
+    /// The worker's offsets topic, which the producer may write to, but not the connector.
+    reserved: Option<Str>,
     is_transactional: bool,
     flaw: Option<Flaw>,
     polled_count: u64,
@@ -85,6 +87,7 @@ impl Output {
             topics: BTreeMap::new(),
             last_topic: None,
             used: TopicUse::default(),
+            reserved: crate::ownership::offsets_topic(settings).filter(|_| settings.reserves_state),
             is_transactional: settings.is_exactly_once(),
             flaw: settings.flaw,
             polled_count: 0,
@@ -321,6 +324,9 @@ impl Output {
             return Ok(Some(*handle));
         }
         self.used.note(cx.now.monotonic, outbox, name);
+        if self.reserved.as_ref() == Some(name) {
+            return Err(Error::new(format!("topic:{name} is reserved for the service itself")));
+        }
         let known = self.topics.get(name).copied();
         let handle = known.unwrap_or_else(|| self.producer.with(cx, |producer, _, _| producer.topic(name)));
         if known.is_none() {

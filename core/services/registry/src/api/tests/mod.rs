@@ -57,8 +57,14 @@ impl Fixture {
         let (response, records) = match route(Box::new(head), body.to_string().into()) {
             Ok((endpoint, request)) => {
                 let (state, parser, config) = (&self.state, &mut self.parser, &self.config);
-                let sources =
-                    Sources { state, parser, config, cluster_id: "cluster", skips_compatibility: false };
+                let sources = Sources {
+                    acls: None,
+                    state,
+                    parser,
+                    config,
+                    cluster_id: "cluster",
+                    skips_compatibility: false,
+                };
                 let outcome = endpoint.execute(Call::new(&request, sources));
                 assert!(outcome.1.is_empty() || endpoint.access.is_write());
                 outcome

@@ -10,10 +10,10 @@ use klamm_client::producer::{
     Producer, ProducerCommand, ProducerConfig, ProducerOutcome, ProducerRecord, RecordId, SendError,
 };
 use klamm_common::security::sasl::{Credentials, LoginError};
+use klamm_service::access::{Inspector, Operation};
 use klamm_service::{Client, ClientId, ClientSpec, Cx, ExchangeId, Input, Str, Timestamp, earliest};
 use klamm_wire::Uuid;
 
-use super::inspector::{Inspector, Operation};
 use crate::config::Config;
 use crate::error::{Code, Error};
 

@@ -19,11 +19,12 @@ pub(crate) struct Append {
 
 impl Append {
     pub(crate) fn start(io: &mut Io<'_, '_>, id: String, change: Change) -> Step<Self> {
+        let (owner, creator) = (io.actor().cloned(), io.creator());
         let (node, job, number) = (&mut *io.node, io.waits.id, io.cx.rng.bits() | 1);
         if let Some(fault) = &node.log.fault {
             return fail(Code::SERVER, fault);
         }
-        let entry = Entry::new(io.cx.rng.uuid().to_base64(), id, change);
+        let entry = Entry::new(io.cx.rng.uuid().to_base64(), id, change).by(owner.as_ref(), creator);
         let (config, state, mut assumed) = (&node.config, &mut node.log.state, None);
         if config.has_flaw(Flaw::OwnCommandFirst) {
             assumed = state.apply(config, &entry, state.end).ok().flatten();

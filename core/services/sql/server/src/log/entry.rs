@@ -2,12 +2,15 @@
 
 use klamm_common::types::Offset;
 use klamm_service::Str;
+use klamm_service::access::Actor;
 use klamm_sql::Command;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The version that this release writes. A change that an older server must not ignore needs a new one.
 const FORMAT: u32 = 1;
+/// The version of an entry with an owner. An older server would run its query with the server's own permissions.
+const OWNED_FORMAT: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Entry {
@@ -17,6 +20,12 @@ pub(crate) struct Entry {
     /// The `commandId` of the API, such as ``stream/`ORDERS`/create``.
     pub(crate) id: String,
     pub(crate) change: Change,
+    /// The [encoded](Actor::encode) caller, with `authentication.method=CLUSTER`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    owner: Option<String>,
+    /// The caller's principal, if only its credentials were passed to Kafka.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) creator: Option<String>,
 }
 
 /// A topic, a partition and an offset.
@@ -35,7 +44,20 @@ pub(crate) enum Change {
 
 impl Entry {
     pub(crate) fn new(token: String, id: String, change: Change) -> Self {
-        Self { klamm: FORMAT, token, id, change }
+        Self { klamm: FORMAT, token, id, change, owner: None, creator: None }
+    }
+
+    pub(crate) fn by(self, owner: Option<&Actor>, creator: Option<String>) -> Self {
+        Self {
+            klamm: if owner.is_some() { OWNED_FORMAT } else { FORMAT },
+            owner: owner.map(Actor::encode),
+            creator,
+            ..self
+        }
+    }
+
+    pub(crate) fn owner(&self) -> Option<Actor> {
+        Actor::decode(self.owner.as_ref()?.as_bytes())
     }
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
@@ -45,7 +67,9 @@ impl Entry {
     /// The error continues a sentence about the record.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, String> {
         match serde_json::from_slice::<Self>(bytes) {
-            Ok(entry) if entry.klamm == FORMAT => Ok(entry),
+            Ok(entry) if entry.klamm == FORMAT || entry.klamm == OWNED_FORMAT && entry.owner().is_some() => {
+                Ok(entry)
+            }
             _ => Err(explain(&serde_json::from_slice(bytes).unwrap_or_default())),
         }
     }

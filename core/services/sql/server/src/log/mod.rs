@@ -29,6 +29,8 @@ pub(crate) struct Done {
     pub(crate) offset: Offset,
     pub(crate) message: String,
     pub(crate) query_id: Option<String>,
+    /// The name of its owner.
+    pub(crate) user: Option<Str>,
 }
 
 #[derive(Clone, Debug)]
@@ -46,6 +48,11 @@ pub(crate) struct State {
     pub(crate) settings: Settings,
     /// For the group of each query in the catalogue.
     pub(crate) starts: BTreeMap<Str, Vec<Start>>,
+    /// For the same groups: the user that has last created or replaced the query.
+    pub(crate) owners: BTreeMap<Str, klamm_service::access::Actor>,
+    /// The creators of the streams and tables, and those of the types, as far as they are known.
+    pub(crate) source_creators: BTreeMap<String, Option<String>>,
+    pub(crate) type_creators: BTreeMap<String, Option<String>>,
     /// The groups of terminated queries, until their topics are deleted.
     pub(crate) retired: BTreeSet<Str>,
     /// The last effect of each command id.
@@ -63,21 +70,37 @@ impl State {
         entry: &Entry,
         offset: Offset,
     ) -> Result<Option<Done>, String> {
-        let mut done = Done { offset, message: String::new(), query_id: None };
+        let mut done = Done {
+            offset,
+            message: String::new(),
+            query_id: None,
+            user: entry.owner().map(|owner| owner.name),
+        };
         match &entry.change {
             _ if self.is_terminated => return Ok(None),
             Change::Catalog { command, starts } => {
+                let new_source =
+                    command.source().filter(|source| self.catalog.source(&source.name).is_none());
                 let applied = match self.catalog.apply(command) {
                     Ok(applied) => applied,
                     Err(ApplyError::Stale) => return Ok(None),
                     Err(error) => return Err(format!("cannot be applied: {error}")),
                 };
+                let new_type = entry.id.strip_prefix("type/").and_then(|rest| rest.strip_suffix("/create"));
+                self.type_creators.extend(new_type.map(|name| (name.to_owned(), entry.creator.clone())));
+                self.source_creators
+                    .extend(new_source.map(|source| (source.name.clone(), entry.creator.clone())));
                 if let Some(query) = command.query() {
+                    match entry.owner() {
+                        Some(owner) => self.owners.insert(config.group_id(query), owner),
+                        None => self.owners.remove(&config.group_id(query)),
+                    };
                     self.starts.entry(config.group_id(query)).or_insert_with(|| starts.clone());
                 }
                 if !applied.stopped.is_empty() {
                     let live: BTreeSet<Str> =
                         self.catalog.queries().map(|query| config.group_id(query)).collect();
+                    self.owners.retain(|group, _| live.contains(group));
                     self.retired
                         .extend(self.starts.extract_if(.., |group, _| !live.contains(group)).map(|it| it.0));
                 }

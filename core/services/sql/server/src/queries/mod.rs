@@ -63,7 +63,11 @@ impl Queries {
                 let starts = state.starts.get(&group).cloned().unwrap_or_default();
                 Runner::new(group.clone(), query.clone(), starts, before.is_none())
             };
-            self.runners.entry(group.clone()).or_insert_with(create).update(cx, query);
+            self.runners.entry(group.clone()).or_insert_with(create).update(
+                cx,
+                query,
+                state.owners.get(&group),
+            );
             live.insert(group);
         }
         self.runners

@@ -5,6 +5,8 @@
 use std::sync::Arc;
 
 use klamm_common::types::TopicPartition;
+use klamm_service::access::Actor;
+use klamm_service::access::audit::{Entry, Outcome};
 use klamm_service::{Backoff, Cx, Event, Str, Timestamp, isolate};
 use klamm_sql::{PersistentQuery, ProcessingLog};
 use klamm_streams_runtime::{Guarantee, State, StreamThread};
@@ -46,6 +48,11 @@ pub(super) struct Runner {
     /// Those of the failures in a row that the query or its records have caused.
     recurrences: u32,
     is_quarantined: bool,
+    owner: Option<Actor>,
+    /// The version of the ACLs that the owner was last checked against.
+    checked: Option<u64>,
+    /// It has no thread while its owner lacks a permission.
+    is_denied: bool,
     errors: Vec<QueryError>,
     /// The totals of earlier threads.
     earlier: Statistics,
@@ -74,13 +81,22 @@ impl Runner {
             has_failed: false,
             recurrences: 0,
             is_quarantined: false,
+            owner: None,
+            checked: None,
+            is_denied: false,
             errors: Vec::new(),
             earlier: Statistics::default(),
             samples: Samples::default(),
         }
     }
 
-    pub(super) fn update(&mut self, cx: &mut Cx<'_, ()>, query: &Arc<PersistentQuery>) {
+    pub(super) fn update(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        query: &Arc<PersistentQuery>,
+        owner: Option<&Actor>,
+    ) {
+        (self.owner, self.checked) = (owner.cloned(), None);
         let before = std::mem::replace(&mut self.query, query.clone());
         if before.revision != query.revision || before.is_paused && !query.is_paused {
             (self.recurrences, self.is_quarantined) = (0, false);
@@ -108,12 +124,15 @@ impl Runner {
         match &self.thread {
             Some(thread) if thread.result().is_some() => Some(Timestamp::default()),
             Some(thread) => thread.next_deadline(),
-            None => Some(self.start_at).filter(|_| !self.is_ending && !self.is_quarantined),
+            None => {
+                Some(self.start_at).filter(|_| !self.is_ending && !self.is_quarantined && !self.is_denied)
+            }
         }
     }
 
     /// Returns whether a thread has ended. Its answers must have been taken.
     pub(super) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> bool {
+        self.check_owner(cx);
         let result = self.thread.as_ref().and_then(StreamThread::result);
         if let Some(result) = &result {
             self.earlier = self.totals(config);
@@ -131,6 +150,7 @@ impl Runner {
         if self.thread.is_none()
             && !self.is_ending
             && !self.is_quarantined
+            && !self.is_denied
             && self.start_at <= cx.now.monotonic
         {
             (self.revision, self.started_at) = (self.query.revision, cx.now.monotonic);
@@ -146,7 +166,8 @@ impl Runner {
     pub(super) fn sample(&mut self, now: Timestamp, config: &Config) {
         let interval_ms = self.query.settings.number("commit.interval.ms").unwrap_or(0).min(RECOVERY_MS);
         let is_running = self.thread.as_ref().is_some_and(|thread| thread.state() == State::Running);
-        self.has_failed &= !is_running || now < self.started_at.after_ms(interval_ms + 1_000);
+        self.has_failed &=
+            self.is_denied || !is_running || now < self.started_at.after_ms(interval_ms + 1_000);
         self.samples.add(now, self.totals(config));
     }
 
@@ -168,6 +189,39 @@ impl Runner {
         self.is_quarantined
     }
 
+    fn check_owner(&mut self, cx: &mut Cx<'_, ()>) {
+        let version = cx.acls.as_ref().map_or(0, |acls| acls.version);
+        if self.checked.replace(version) == Some(version) {
+            return;
+        }
+        let denial = self.owner.as_ref().and_then(|owner| {
+            Some((
+                owner.principal(),
+                crate::permissions::check_owner(cx.acls.as_ref(), owner, &self.query).err()?,
+            ))
+        });
+        let (false, Some((owner, reason))) =
+            (std::mem::replace(&mut self.is_denied, denial.is_some()), denial)
+        else {
+            return;
+        };
+
+        // The permission may be newer than this task's ACLs.
+        cx.acls.iter_mut().for_each(|acls| acls.wants_refresh = true);
+        self.thread.iter_mut().for_each(|thread| thread.stop(cx));
+        self.has_failed = true;
+        self.add_error(cx, &reason);
+        cx.audit(Entry {
+            service: "sql".into(),
+            principal: owner.to_string().into(),
+            action: "RUN".into(),
+            detail: self.query.id.as_str().into(),
+            outcome: Outcome::Denied,
+            reason: reason.into(),
+            ..Entry::default()
+        });
+    }
+
     fn totals(&self, config: &Config) -> Statistics {
         let mut totals = self.earlier;
         if let Some(own) = self.thread.as_ref().map(StreamThread::totals) {
@@ -184,6 +238,7 @@ impl Runner {
         let log = config.processing_log();
         let topology = self.query.topology(&log).map_err(|error| error.to_string())?;
         let mut settings = config.thread_config(self.group.clone(), &self.query.settings);
+        settings.registry = config.registry_for(self.owner.as_ref());
         settings.task = self.query.task_config(&log, settings.task);
         let budget = &mut settings.task.budget;
         budget.cache_bytes = budget.cache_bytes.div_ceil(cx.instance.tasks);

@@ -128,6 +128,7 @@ impl Inserts {
         io.catch_up()?;
         let state = &io.node.log.state;
         let inserter = Inserter::new(state.catalog.find_source(&name)?, &state.settings)?;
+        io.require(Operation::Write, klamm_service::access::Kind::Sql.named(&inserter.target.name))?;
         io.authorize(Operation::Write, &inserter.target.topic)?;
         self.target = Some((inserter.clone(), io.topic(&inserter.target.topic)?));
         self.consume(length);

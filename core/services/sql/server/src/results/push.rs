@@ -220,7 +220,14 @@ impl Push {
         let (job, owner) = (io.waits.id, config.client);
         io.node.transients.insert(
             id.clone(),
-            Transient { job, owner, statement: statement.into(), sources, is_closed: false },
+            Transient {
+                job,
+                owner,
+                user: io.waits.caller.principal.clone(),
+                statement: statement.into(),
+                sources,
+                is_closed: false,
+            },
         );
         Ok(Self {
             id,
@@ -339,6 +346,7 @@ fn configure(io: &mut Io<'_, '_>, name: &str, settings: &Settings) -> Step<(Stri
     let number = (io.cx.rng.bits() >> 1).to_string();
     let mut config = node.config.thread_config("transient".into(), settings);
     config.client = node.sessions.spec(io.waits.session).clone();
+    config.registry = node.config.registry_for(io.waits.caller.actor.as_ref());
     config.key_prefix = transient_prefix(&number).into();
     config.consumer.fetch_max_bytes = config.consumer.fetch_max_bytes.min(FETCH_BYTES);
     config.task.budget.memory_bytes /= MEMORY_DIVISOR;

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use klamm_client::admin::{AdminCall, AdminReply, ConfigChange, ListedOffset, NewTopic};
 use klamm_common::types::TopicPartition;
 use klamm_schema_client::{Choice, SchemaText, path_segment};
+use klamm_service::access::Kind;
 use klamm_service::http::{Method, StatusCode};
 use klamm_service::{Event, Str};
 use klamm_sql::{NewSchema, PersistentQuery, Plan, Prepared};
@@ -51,6 +52,9 @@ pub(super) fn execute(
             }
             let plan = plan(io, &session.settings(io), (text, statement))?;
             let permissions = permissions(io, statement, &plan);
+            if let Plan::Command(prepared) = &plan {
+                require_all(io, statement, prepared, &permissions)?;
+            }
             match plan {
                 Plan::Command(prepared) => {
                     *progress = Progress::Command(Box::new(Execution {
@@ -155,8 +159,36 @@ impl Execution {
     }
 }
 
+/// Checks what can be checked before anything is created, so that a refused statement changes nothing.
+fn require_all(
+    io: &mut Io<'_, '_>,
+    statement: &Statement,
+    prepared: &Prepared,
+    topics: &[(Operation, String, bool)],
+) -> Step {
+    if let Statement::DropType { name, .. } = statement
+        && is_foreign(io, io.node.log.state.type_creators.get(&name.text))
+    {
+        io.authorize_administration()?;
+    }
+    topics.iter().try_for_each(|(operation, topic, _)| io.require(*operation, Kind::TOPIC.named(topic)))?;
+    prepared
+        .register
+        .iter()
+        .try_for_each(|schema| io.require(Operation::Write, Kind::Subject.named(&schema.subject)))?;
+    prepared
+        .delete_subjects
+        .iter()
+        .try_for_each(|subject| io.require(Operation::Delete, Kind::Subject.named(subject)))
+}
+
+/// Whether an object is known to be the creation of another user.
+fn is_foreign(io: &Io<'_, '_>, creator: Option<&Option<String>>) -> bool {
+    creator.and_then(Option::as_ref).zip(io.creator()).is_some_and(|(creator, caller)| *creator != caller)
+}
+
 /// Beside the topics of the plan: to stop or change a query, the caller must be allowed to write its result, and to drop or
-/// change a stream or table, to read it.
+/// change a stream or table, to read it. For that of another user, the caller must be allowed to write to it too.
 fn permissions(io: &Io<'_, '_>, statement: &Statement, plan: &Plan) -> Vec<(Operation, String, bool)> {
     let (access, catalog) = (plan.access(), &io.node.log.state.catalog);
     let mut permissions: Vec<_> =
@@ -170,6 +202,9 @@ fn permissions(io: &Io<'_, '_>, statement: &Statement, plan: &Plan) -> Vec<(Oper
     };
     let changed = changed.and_then(|name| catalog.source(name));
     permissions.extend(changed.map(|source| (Operation::Read, source.topic.clone(), true)));
+    let foreign =
+        changed.filter(|source| is_foreign(io, io.node.log.state.source_creators.get(&source.name)));
+    permissions.extend(foreign.map(|source| (Operation::Write, source.topic.clone(), true)));
     let applied = catalog.clone().apply(&prepared.command).unwrap_or_default();
     for query in applied.stopped.iter().chain(&applied.started).filter_map(|id| catalog.query(id)) {
         match &query.sink {
@@ -301,5 +336,8 @@ pub(crate) fn command_status(id: &str, done: &Done) -> Value {
 
 /// For a statement that has needed no command.
 pub(super) fn unlogged_status(io: &Io<'_, '_>, id: &str, message: &str) -> Value {
-    command_status(id, &Done { offset: io.node.log.state.end - 1, message: message.into(), query_id: None })
+    command_status(
+        id,
+        &Done { offset: io.node.log.state.end - 1, message: message.into(), query_id: None, user: None },
+    )
 }

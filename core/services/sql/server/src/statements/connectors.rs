@@ -1,6 +1,7 @@
 //! The statements about connectors, which call the REST API of Kafka Connect.
 //!
-//! A connector reads and writes any topic with the permissions of Connect, so these statements are for administrators.
+//! With `authentication.method=CLUSTER`, Connect checks them as requests of the caller. Otherwise a connector reads and writes any
+//! topic with the permissions of Connect, so these statements are for administrators.
 
 use std::time::Duration;
 
@@ -83,8 +84,13 @@ pub(super) fn describe(io: &mut Io<'_, '_>, name: &str) -> Step<Shown> {
     let (status, config) =
         (succeed("describe the connector", status?)?, succeed("describe the connector", config?)?);
     let topics = topics?.1[name]["topics"].as_array().cloned().unwrap_or_default();
-    let sources =
-        io.node.log.state.catalog.sources().filter(|source| topics.iter().any(|it| *it == *source.topic));
+    let sources = io
+        .node
+        .log
+        .state
+        .catalog
+        .sources()
+        .filter(|source| io.sees(&source.name) && topics.iter().any(|it| *it == *source.topic));
     let sources: Vec<_> = sources
         .map(|it| json!({"name": it.name, "topic": it.topic, "type": keyword(it.kind), "fields": fields(&it.columns)}))
         .collect();
@@ -97,7 +103,19 @@ fn type_name(kind: ConnectorKind) -> &'static str {
 }
 
 fn call(io: &mut Io<'_, '_>, method: Method, path: &str, body: Option<Value>) -> Step<(StatusCode, Value)> {
-    io.authorize_administration()?;
+    if io.actor().is_none() || !is_guarded(io)? {
+        io.authorize_administration()?;
+    }
+    send(io, method, path, body)
+}
+
+/// Whether Connect checks the user on whose behalf it is called. Only then does it answer with that user's name.
+fn is_guarded(io: &mut Io<'_, '_>) -> Step<bool> {
+    let (_, root) = send(io, Method::GET, "/", None)?;
+    Ok(io.actor().is_some_and(|actor| root["principal"] == actor.principal().to_string()))
+}
+
+fn send(io: &mut Io<'_, '_>, method: Method, path: &str, body: Option<Value>) -> Step<(StatusCode, Value)> {
     let config = io.node.config.clone();
     let Some(connect) = &config.connect else {
         return fail(
@@ -118,7 +136,13 @@ fn succeed(action: &str, (status, body): (StatusCode, Value)) -> Step<Value> {
     if status.is_success() {
         return Ok(body);
     }
-    let code = if status.is_server_error() { Code::SERVER } else { Code::STATEMENT };
+    let code = if status.is_server_error() {
+        Code::SERVER
+    } else if status == StatusCode::FORBIDDEN {
+        Code::FORBIDDEN
+    } else {
+        Code::STATEMENT
+    };
     let reason = body["message"].as_str().map_or_else(|| format!("HTTP status {status}"), str::to_owned);
     fail(code, format_args!("cannot {action}: {reason}"))
 }

@@ -31,25 +31,50 @@ pub(super) fn names(io: &Io<'_, '_>, kind: SourceKind) -> Shown {
             "isWindowed": source.window.is_some(),
         })
     };
-    let rows: Vec<_> = io.node.log.state.catalog.sources().filter(|it| it.kind == kind).map(row).collect();
+    let rows: Vec<_> = io
+        .node
+        .log
+        .state
+        .catalog
+        .sources()
+        .filter(|it| it.kind == kind && io.sees(&it.name))
+        .map(row)
+        .collect();
     let plural = if kind == SourceKind::Stream { "streams" } else { "tables" };
     (plural, json!({plural: rows}))
 }
 
 pub(super) fn types(io: &Io<'_, '_>) -> Shown {
-    let types: Map<_, _> =
-        io.node.log.state.catalog.types().iter().map(|(name, ty)| (name.clone(), schema(ty))).collect();
+    let types: Map<_, _> = io
+        .node
+        .log
+        .state
+        .catalog
+        .types()
+        .iter()
+        .filter(|(name, _)| io.sees(name))
+        .map(|(name, ty)| (name.clone(), schema(ty)))
+        .collect();
     ("type_list", json!({"types": types}))
 }
 
 pub(super) fn source(io: &mut Io<'_, '_>, name: &Name, is_extended: bool) -> Step<Shown> {
+    io.require(crate::kafka::Operation::Describe, klamm_service::access::Kind::Sql.named(&name.text))?;
     let source = io.node.log.state.catalog.find_source(name)?.clone();
     let (mut descriptions, warnings) = describe(io, &[source], is_extended)?;
     Ok(("sourceDescription", json!({"sourceDescription": descriptions.pop(), "warnings": warnings})))
 }
 
 pub(super) fn sources(io: &mut Io<'_, '_>, kind: SourceKind, is_extended: bool) -> Step<Shown> {
-    let sources: Vec<_> = io.node.log.state.catalog.sources().filter(|it| it.kind == kind).cloned().collect();
+    let sources: Vec<_> = io
+        .node
+        .log
+        .state
+        .catalog
+        .sources()
+        .filter(|it| it.kind == kind && io.sees(&it.name))
+        .cloned()
+        .collect();
     let (descriptions, warnings) = describe(io, &sources, is_extended)?;
     Ok(("source_descriptions", json!({"sourceDescriptions": descriptions, "warnings": warnings})))
 }
@@ -125,11 +150,11 @@ fn description(io: &Io<'_, '_>, survey: &Survey, source: &Source, topic: Option<
         "messages-per-sec: {} total-messages: {}",
         written.produced_per_second, written.produced_total
     );
-    let derived = catalog.sources().filter(|other| other.derived_from.contains(name));
+    let derived = catalog.sources().filter(|other| other.derived_from.contains(name) && io.sees(&other.name));
     json!({
         "name": name,
         "windowType": source.window.map(|window| window.name()),
-        "readQueries": catalog.readers(name).map(|query| survey.summary(io, query)).collect::<Vec<_>>(),
+        "readQueries": catalog.readers(name).filter(|query| io.sees_query(query)).map(|query| survey.summary(io, query)).collect::<Vec<_>>(),
         "writeQueries": catalog.writers(name).map(|query| survey.summary(io, query)).collect::<Vec<_>>(),
         "fields": fields(&source.columns),
         "type": keyword(source.kind),

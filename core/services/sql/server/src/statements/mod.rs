@@ -87,6 +87,7 @@ impl Script {
 
     /// Responds with the error, and with the results of the statements before it.
     pub(crate) fn fail(&mut self, io: &mut Io<'_, '_>, mut error: Error) {
+        self.current.iter().for_each(|(text, statement)| io.audit((&text.text, statement), Some(&error)));
         error.statement = error.statement.or_else(|| self.current.take().map(|(text, _)| text.text));
         let mut json = error.to_json();
         if error.statement.is_some() {
@@ -116,6 +117,7 @@ impl Script {
             if let Some(entity) = result.map_err(|stop| locate(stop, text))? {
                 self.entities.extend([if self.entities.is_empty() { "" } else { "," }, &entity.to_string()]);
             }
+            io.audit((&text.text, statement), None);
             // A run of inserts looks up its topic and its schemas once.
             if !matches!(std::mem::take(&mut self.progress), Progress::Insert(_)) {
                 io.waits.forget();

@@ -18,6 +18,7 @@ pub(crate) fn plan(
     settings: &Settings,
     (text, statement): (&str, &Statement),
 ) -> Step<Plan> {
+    io.require_for(statement)?;
     let catalog = io.node.log.state.catalog.clone();
     let planner = Planner::new(&catalog, settings);
     let needs = planner.needs(statement);

@@ -73,6 +73,8 @@ impl Survey {
             "consumerGroup": io.node.config.group_id(query),
             "statistics": total.statistics,
         })));
+        let owner = io.node.log.state.owners.get(&io.node.config.group_id(query));
+        summary.extend(owner.map(|owner| ("owner".into(), owner.principal().to_string().into())));
         summary.into()
     }
 
@@ -105,7 +107,8 @@ impl Survey {
 
 pub(super) fn list(io: &mut Io<'_, '_>, is_extended: bool) -> Step<Shown> {
     let survey = survey(io)?;
-    let (queries, transients) = (io.node.log.state.catalog.queries(), io.node.transients.iter());
+    let queries = io.node.log.state.catalog.queries().filter(|query| io.sees_query(query));
+    let transients = io.node.transients.iter().filter(|(_, query)| is_visible(io, query));
     if !is_extended {
         let all: Vec<_> =
             queries.map(|query| survey.summary(io, query)).chain(transients.map(transient)).collect();
@@ -135,7 +138,9 @@ pub(super) fn explain(io: &mut Io<'_, '_>, session: &Session, statement: (&str, 
 pub(crate) fn close_transient(io: &mut Io<'_, '_>, id: &str) -> Step<bool> {
     let Some((id, query)) = find_transient(io, id) else { return Ok(false) };
     let (id, job) = (id.clone(), query.job);
-    if query.owner != *io.node.sessions.spec(io.waits.session) {
+    let is_own = query.owner == *io.node.sessions.spec(io.waits.session)
+        || io.actor().is_some() && query.user == io.waits.caller.principal;
+    if !is_own {
         io.authorize_administration()?;
     }
     io.node.transients.entry(id).and_modify(|query| query.is_closed = true);
@@ -144,7 +149,12 @@ pub(crate) fn close_transient(io: &mut Io<'_, '_>, id: &str) -> Step<bool> {
 }
 
 fn find_transient<'a>(io: &'a Io<'_, '_>, id: &str) -> Option<(&'a String, &'a Transient)> {
-    io.node.transients.iter().find(|(known, _)| known.eq_ignore_ascii_case(id))
+    io.node.transients.iter().find(|(known, query)| known.eq_ignore_ascii_case(id) && is_visible(io, query))
+}
+
+fn is_visible(io: &Io<'_, '_>, query: &Transient) -> bool {
+    query.user == io.waits.caller.principal
+        || io.may(crate::kafka::Operation::Describe, &crate::permissions::server())
 }
 
 fn state(query: &PersistentQuery, has_failed: bool) -> &'static str {
