@@ -119,7 +119,10 @@ impl Given {
         let (mut command, mut matches, mut found) = (root, matches, None::<Self>);
         while let Some((name, below)) = matches.subcommand() {
             (command, matches) = (command.find_subcommand(name)?, below);
-            if !is_client(command) {
+            if matches!(name, "serve" | "test") && !is_client(command) {
+                return None;
+            }
+            if !is_client(command) && !is_of_service(command) {
                 continue;
             }
             let has = |id: &str| {
@@ -145,14 +148,9 @@ impl Given {
 /// The command with `--profile` wherever it has `--bootstrap-server`, and with the variables named in the help.
 #[must_use]
 pub fn describe(command: Command) -> Command {
-    each_client(command, &|command| {
+    each_client(describe_services(command), &|command| {
         let is_global = command.get_arguments().any(|arg| arg.get_id() == SERVER && arg.is_global_set());
-        let profile = Arg::new(PROFILE)
-            .long(PROFILE)
-            .value_name("NAME")
-            .global(is_global)
-            .help_heading(GENERAL)
-            .help(format!("Connect with the settings of a saved profile [env: {PROFILE_VARIABLE}]"));
+        let profile = profile_option().global(is_global);
         let named = |arg: Arg, variable: &str| {
             let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
             arg.help(format!("{help} [env: {variable}]"))
@@ -165,6 +163,28 @@ pub fn describe(command: Command) -> Command {
             })
             .arg(profile)
     })
+}
+
+fn profile_option() -> Arg {
+    Arg::new(PROFILE)
+        .long(PROFILE)
+        .value_name("NAME")
+        .help_heading(GENERAL)
+        .help(format!("Connect with the settings of a saved profile [env: {PROFILE_VARIABLE}]"))
+}
+
+fn describe_services(command: Command) -> Command {
+    let is_global = command.get_name() == "schema";
+    match is_of_service(&command) && !is_client(&command) {
+        true => command.arg(profile_option().global(is_global)),
+        false => command.mut_subcommands(describe_services),
+    }
+}
+
+/// Whether it is a client of the registry, Connect or the SQL server.
+fn is_of_service(command: &Command) -> bool {
+    command.get_name() == "schema"
+        || command.get_arguments().any(is_config) && command.get_arguments().any(|arg| arg.get_id() == "url")
 }
 
 fn is_client(command: &Command) -> bool {

@@ -12,7 +12,7 @@ mod lab;
 mod listing;
 #[cfg(feature = "laboratory")]
 mod pages;
-pub mod profiles;
+pub use klamm_cli_base::profiles;
 pub mod throttling;
 pub mod top;
 mod topic_configs;
@@ -96,6 +96,7 @@ pub fn main() -> ExitCode {
             return ExitCode::from(failure.exit.code_of(is_kafkas));
         }
     };
+    defaults.config.clone().into_iter().for_each(klamm_cli_base::service_profile::select);
     let command = || defaults.apply(command());
     let parsed = command().try_get_matches_from(arguments);
     let parsed = parsed

@@ -56,7 +56,9 @@ pub(crate) fn read(mut from: Configuration) -> Result<(Config, Cluster, Settings
         return Err(invalid("klamm.tasks", "the balancer has one task"));
     }
     config.authorization = authorization(wanted.as_deref(), mechanism.as_deref(), &properties, &settings)?;
-    settings.authentication.pass_through = matches!(config.authorization, Authorization::Kafka(_));
+    if let Authorization::Kafka(mechanism) = config.authorization {
+        settings.authentication.pass_through_with(mechanism);
+    }
     let is_exposed =
         |host: &str| host != "localhost" && !host.parse().is_ok_and(|it: IpAddr| it.is_loopback());
     if config.authorization != Authorization::None
@@ -138,6 +140,9 @@ fn password_file(from: &mut Configuration) -> Result<(), Failure> {
     }
     let file = file
         .ok_or_else(|| invalid("webserver.security.enable", "webserver.auth.credentials.file is not set"))?;
+    if from.is_by_cluster() {
+        return Err(invalid("webserver.security.enable", "it contradicts authentication.method=CLUSTER"));
+    }
     from.values().insert("authentication.method".into(), "BASIC".into());
     from.values().insert("klamm.authentication.password.file".into(), file);
     Ok(())
@@ -157,6 +162,14 @@ fn authorization(
         (wanted.map(str::to_lowercase), settings.authentication.password_file.is_some());
     let open = format!("set {AUTHORIZATION}=none to let every caller move partitions");
     let chosen = match wanted.as_deref() {
+        // The host checks the permissions.
+        None if settings.authentication.is_by_cluster() => Authorization::None,
+        Some(_) if settings.authentication.is_by_cluster() => {
+            return Err(invalid(
+                AUTHORIZATION,
+                "with authentication.method=CLUSTER, the ACLs on service:balancer apply",
+            ));
+        }
         None | Some("roles") if has_users => Authorization::Roles,
         Some("roles") => return Err(invalid(AUTHORIZATION, "roles need webserver.security.enable=true")),
         None | Some("kafka") if protocol.uses_sasl() => {

@@ -1,13 +1,14 @@
 //! Who may do what, as commands and pages read, change and explain it.
 
+use klamm_access::{Groups, Kind, Policy, Role, SERVICES};
 use klamm_client::admin::{ApiError, ConfigEntry, ConfigResource, ConfigResourceType};
 use klamm_core::config::parse_boolean;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::{
-    Acl, Acls, Asker, Authorizer, CLUSTER, Decision, Filter, Operation, PatternFilter, PatternType,
-    Permission, ResourceType,
+    Acl, Asker, Authorizer, CLUSTER, Decision, Filter, Operation, PatternFilter, PatternType, Permission,
+    ResourceType,
 };
-use klamm_wire::{ErrorCode, Uuid};
+use klamm_wire::ErrorCode;
 
 use crate::connection::AdminSession;
 use crate::exit::{Exit, Failure};
@@ -21,21 +22,63 @@ pub struct Resource {
     pub name: String,
 }
 
+impl Resource {
+    /// The resource of a service that it stands for, or else itself.
+    #[doc(hidden)]
+    pub fn shown(&self) -> klamm_access::Resource {
+        klamm_access::Resource::from_stored(self.kind, &self.name)
+    }
+}
+
+/// The resource of an ACL, as users name it.
+#[doc(hidden)]
+pub fn resource_of(acl: &Acl) -> klamm_access::Resource {
+    klamm_access::Resource::from_stored(acl.resource_type, &acl.name)
+}
+
+/// An ACL in words.
+#[doc(hidden)]
+pub fn sentence(acl: &Acl) -> String {
+    let resource = resource_of(acl);
+    acl.to_string().replacen(
+        &format!(" on topic {}", acl.name),
+        &format!(" on {} {}", resource.kind.word(), resource.name),
+        1,
+    )
+}
+
+/// The ACLs of a role.
+///
+/// # Errors
+/// The scope does not fit the role.
+#[doc(hidden)]
+pub fn role_rules(role: Role, principal: &Principal, scope: &str) -> Result<Vec<Acl>, Failure> {
+    role.acls(principal, scope).map_err(|why| Failure::new(Exit::Usage, "invalid role", why))
+}
+
 /// Reads `topic:NAME` and its like.
 ///
 /// # Errors
 /// What is wrong, in words.
 pub fn parse_resource(text: &str) -> Result<Resource, String> {
     let (kind, name) = text.split_once(':').unwrap_or((text, ""));
-    let Some(kind) = ResourceType::parse(kind) else {
-        let kinds: Vec<&str> = ResourceType::ALL.iter().map(|kind| kind.name()).collect();
+    let Some(kind) = Kind::parse(kind) else {
+        let kinds: Vec<&str> = ResourceType::ALL
+            .iter()
+            .map(|kind| kind.name())
+            .chain(Kind::OF_SERVICES.map(Kind::name))
+            .collect();
         return Err(format!("expected TYPE:NAME, where TYPE is one of {}", kinds.join(", ")));
     };
+    if kind == Kind::Service && name != "*" && !SERVICES.contains(&name) {
+        return Err(format!("the services are {}", SERVICES.join(", ")));
+    }
+    let (kind, stored) = kind.named(name).stored();
     match (kind, name) {
         (ResourceType::Cluster, "" | CLUSTER) => Ok(Resource { kind, name: CLUSTER.to_owned() }),
         (ResourceType::Cluster, _) => Err("the cluster resource has no name; write `cluster`".into()),
         (_, "") => Err(format!("the name is missing, as in {text}:NAME")),
-        (_, name) => Ok(Resource { kind, name: name.to_owned() }),
+        _ => Ok(Resource { kind, name: stored.to_string() }),
     }
 }
 
@@ -73,11 +116,12 @@ pub fn rules(
     host: &str,
 ) -> Result<Vec<Acl>, Failure> {
     let Resource { kind, name } = resource;
+    let shown = resource.shown().kind;
     let fits =
-        |operation: &&Operation| **operation != Operation::All && !kind.operations().contains(operation);
+        |operation: &&Operation| **operation != Operation::All && !shown.operations().contains(operation);
     if let Some(operation) = operations.iter().find(fits) {
-        let known: Vec<&str> = kind.operations().iter().map(|known| known.name()).collect();
-        let what = format!("the operation {operation} does not apply to the resource type {kind}");
+        let known: Vec<&str> = shown.operations().iter().map(|known| known.name()).collect();
+        let what = format!("the operation {operation} does not apply to the resource type {}", shown.name());
         let why = format!("expected one of {}, All", known.join(", "));
         return Err(Failure::new(Exit::Usage, what, why));
     }
@@ -168,17 +212,25 @@ pub fn decide(
     operation: Operation,
     resource: &Resource,
 ) -> Result<Verdict, Failure> {
-    let mut acls = Acls::default();
-    for (id, acl) in (0_u128..).zip(told(admin.describe_acls(Filter::ANY)?)?) {
-        acls.insert(Uuid(id.to_be_bytes()), acl);
+    decide_for_member(admin, (asker, &Groups::default()), operation, resource)
+}
+
+/// The same for a member of groups.
+#[doc(hidden)]
+pub fn decide_for_member(
+    admin: &mut AdminSession,
+    member: (&Asker, &Groups),
+    operation: Operation,
+    resource: &Resource,
+) -> Result<Verdict, Failure> {
+    let (acls, shown) = (told(admin.describe_acls(Filter::ANY)?)?, resource.shown());
+    let policy = Policy::new(configured(admin)?, acls);
+
+    let (mut decision, mut rule) = (policy.decide(member, operation, &shown), None);
+    if let Decision::Allowed(acl) | Decision::Denied(acl) = &mut decision {
+        *acl = rule.insert(Acl { name: shown.kind.named(&acl.name).stored().1, ..(*acl).clone() });
     }
-    let authorizer = configured(admin)?;
-    let decision = authorizer.decide(&acls, asker, operation, resource.kind, &resource.name);
-    let (reason, next) = explain(decision, asker, operation, resource);
-    let rule = match decision {
-        Decision::Allowed(acl) | Decision::Denied(acl) => Some(acl.clone()),
-        _ => None,
-    };
+    let (reason, next) = explain(decision, member.0, operation, resource);
     Ok(Verdict { allowed: decision.is_allowed(), reason, rule, next })
 }
 
@@ -197,11 +249,13 @@ fn explain(
         spelled(operation.name()),
         named(*kind, name)
     );
+    let shown = resource.shown();
+    let (kind, name) = (shown.kind.name(), shown.name);
     match decision {
         Decision::SuperUser => {
             (format!("{principal} is listed in super.users, so all operations are allowed"), None)
         }
-        Decision::Allowed(acl) => (format!("this ACL allows it: {acl}"), None),
+        Decision::Allowed(acl) => (format!("this ACL allows it: {}", sentence(acl)), None),
         Decision::Denied(acl) => {
             let prefixed = if acl.pattern == PatternType::Prefixed { " --prefixed" } else { "" };
             let host = if &*acl.host == "*" { String::new() } else { format!(" --host {}", acl.host) };
@@ -211,7 +265,7 @@ fn explain(
                 spelled(acl.operation.name()),
                 named(acl.resource_type, &acl.name),
             );
-            (format!("this ACL denies it, and DENY overrides ALLOW: {acl}"), Some(undo))
+            (format!("this ACL denies it, and DENY overrides ALLOW: {}", sentence(acl)), Some(undo))
         }
         Decision::NotAllowed => {
             let reason = format!("no ACL allows {operation} on {kind}:{name} for {principal} from {host}");
@@ -232,10 +286,7 @@ fn explain(
 
 /// A resource as `klamm acl` takes it.
 fn named(kind: ResourceType, name: &str) -> String {
-    match kind {
-        ResourceType::Cluster => "cluster".to_owned(),
-        kind => quoted(&format!("{}:{name}", spelled(kind.name()))),
-    }
+    quoted(&klamm_access::Resource::from_stored(kind, name).to_string())
 }
 
 /// `TransactionalId` as people type it: `transactional-id`.

@@ -27,7 +27,7 @@ const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 ///
 /// Run again in the same directory, it keeps the authority and makes the certificates anew.
 #[derive(Debug, Args)]
-pub(super) struct Certificates {
+pub struct Certificates {
     /// Output directory, created if missing
     #[arg(short, long, value_name = "DIR", default_value = "certificates")]
     directory: PathBuf,
@@ -53,7 +53,7 @@ struct Authority {
 }
 
 impl Certificates {
-    pub(super) fn run(&self, context: &Context) -> Outcome {
+    pub fn run(&self, context: &Context) -> Outcome {
         let clients: Vec<&str> = self.client.iter().map(|name| name.trim()).collect();
         for name in &clients {
             check_name(name)?;
@@ -74,6 +74,18 @@ impl Certificates {
         }
         tell(context, &directory, &files, node);
         Ok(())
+    }
+
+    /// Writes a new `server.pem` for these hosts, and a CA unless the directory has one.
+    pub(crate) fn renew_server(directory: &Path, host: Vec<String>) -> Outcome {
+        let options = Self {
+            directory: directory.into(),
+            host,
+            client: Vec::new(),
+            days: 825,
+            password: "changeit".into(),
+        };
+        options.certify(directory, &options.authority(directory)?, "server", &options.hosts()).map(drop)
     }
 
     /// The one whose files are there, or a new one.

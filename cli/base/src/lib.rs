@@ -5,6 +5,8 @@
 //! (`docs/decisions/0010-only-what-runs-often-is-optimised.md`).
 
 pub mod access;
+#[doc(hidden)]
+pub mod certificates;
 pub mod commands;
 pub mod console;
 pub mod formatting;
@@ -17,7 +19,9 @@ pub mod sharing;
 pub mod users;
 pub mod when;
 
+#[doc(hidden)]
+pub use klamm_cli_common::service_profile;
 pub use klamm_cli_common::{
-    client_properties, connection, consuming, context, exit, groups, jaas, producing, properties,
+    client_properties, connection, consuming, context, exit, groups, jaas, producing, profiles, properties,
     record_json, render, schemas, secrets, settings, stopping, text, tokens, waiting,
 };

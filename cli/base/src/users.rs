@@ -110,6 +110,15 @@ impl NewUser {
     }
 }
 
+/// A random password of 128 bits.
+#[doc(hidden)]
+pub fn random_password() -> String {
+    let bytes: [u8; 16] = ring::rand::generate(&ring::rand::SystemRandom::new())
+        .expect("the system has random numbers")
+        .expose();
+    format!("{:032x}", u128::from_be_bytes(bytes))
+}
+
 fn check(name: &str, iterations: Option<u32>) -> Result<u32, Failure> {
     if name.is_empty() {
         return Err(wrong("the name is empty"));

@@ -48,6 +48,12 @@ impl ClientProperties {
         config::ClientProperties::read_with(file, more, &mut say).map(Self).map_err(failure)
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_token(self, token: &str) -> Self {
+        Self(self.0.with_token(token.into()))
+    }
+
     /// Whether Kafka's clients have this key.
     pub fn knows(key: &str) -> bool {
         config::ClientProperties::knows(key)

@@ -16,11 +16,14 @@ pub mod kafka_tools;
 pub mod logging;
 mod names;
 pub mod producing;
+pub mod profiles;
 pub mod properties;
 pub mod record_json;
 pub mod render;
 pub mod schemas;
 pub mod secrets;
+#[doc(hidden)]
+pub mod service_profile;
 pub mod services;
 pub mod settings;
 pub mod signals;

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use klamm_core::properties::escape;
+use klamm_common::properties::escape;
 
 use crate::exit::{Exit, Failure};
 
@@ -31,6 +31,12 @@ impl Profiles {
         base.map(|base| Self(base.join("klamm/profiles"))).ok_or_else(|| {
             Failure::new(Exit::Usage, "cannot find the profiles", "neither XDG_CONFIG_HOME nor HOME is set")
         })
+    }
+
+    /// The profiles in another directory.
+    #[doc(hidden)]
+    pub fn at(directory: PathBuf) -> Self {
+        Self(directory)
     }
 
     /// The names of all profiles, sorted.
@@ -110,7 +116,9 @@ impl Profiles {
         self.write(&self.0.join(DEFAULT), name.unwrap_or_default())
     }
 
-    fn path(&self, name: &str) -> Result<PathBuf, Failure> {
+    /// The file of a profile, which need not exist.
+    #[doc(hidden)]
+    pub fn path(&self, name: &str) -> Result<PathBuf, Failure> {
         if !is_name(name) {
             let why = format!(
                 "a name has up to {NAME_MAX} letters, digits, '-', '_' and '.', and starts with a letter or digit"

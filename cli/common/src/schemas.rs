@@ -157,12 +157,39 @@ impl RegistryOptions {
         Ok(pairs.chain(url.map(|url| (URL_KEY.to_owned(), url))).collect())
     }
 
+    /// The same, or those of the command's profile if it has this registry.
+    #[doc(hidden)]
+    pub fn properties_or_profile(&self) -> Result<Vec<(String, String)>, Failure> {
+        let given = self.properties()?;
+        if self.schema_registry_config.is_some() {
+            return Ok(given);
+        }
+        let profile =
+            crate::service_profile::properties("registry", None, given.first().map(|(_, url)| &**url))?;
+        Ok(given
+            .into_iter()
+            .chain(profile.pairs().map(|(key, value)| (format!("schema.registry.{key}"), value.to_owned())))
+            .collect())
+    }
+
     /// The client, if a registry is configured. `--schema-registry ''` turns off the one of the environment.
     ///
     /// # Errors
     /// A setting is invalid, or the binary has no registry client.
     pub fn connect(&self) -> Result<Option<Arc<dyn Registry>>, Failure> {
-        let properties = self.properties()?;
+        // A binary without the registry client can still use a profile that has a registry.
+        self.connect_with(if CONNECT.get().is_some() {
+            self.properties_or_profile()?
+        } else {
+            self.properties()?
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn connect_with(
+        &self,
+        properties: Vec<(String, String)>,
+    ) -> Result<Option<Arc<dyn Registry>>, Failure> {
         if properties.is_empty() || self.schema_registry.as_deref() == Some("") {
             return Ok(None);
         }
@@ -180,7 +207,7 @@ impl RegistryOptions {
     /// Makes the configured registry that of this process's console, unless it has one.
     #[doc(hidden)]
     pub fn give_to_console(&self) -> Result<(), Failure> {
-        if let Some(registry) = self.connect()? {
+        if let Some(registry) = self.connect_with(self.properties()?)? {
             OF_CONSOLE.get_or_init(|| registry);
         }
         Ok(())
@@ -190,6 +217,11 @@ impl RegistryOptions {
 /// The registry of this process's console.
 pub fn of_console() -> Option<&'static dyn Registry> {
     OF_CONSOLE.get().map(|registry| &**registry)
+}
+
+#[doc(hidden)]
+pub fn shared_of_console() -> Option<Arc<dyn Registry>> {
+    OF_CONSOLE.get().cloned()
 }
 
 /// The schemas of produced records.
@@ -221,9 +253,14 @@ impl ProduceSchemas {
     pub fn encoders(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
         let value =
             SchemaChoice { file: self.schema.clone(), id: self.schema_id, message: self.message.clone() };
+        let files = [&self.schema, &self.key_schema].iter().any(|file| file.is_some());
+        let names_schema = files || value.id.is_some() || value.message.is_some() || self.subject.is_some();
+        // The registry of a profile does not make a schema mandatory.
+        if !names_schema && self.registry.properties()?.is_empty() {
+            return Ok(Vec::new());
+        }
         let Some(registry) = self.registry.connect()? else {
-            let files = [&self.schema, &self.key_schema].iter().any(|file| file.is_some());
-            if files || value.id.is_some() || value.message.is_some() || self.subject.is_some() {
+            if names_schema {
                 return Err(Failure::new(
                     Exit::Usage,
                     "cannot use a schema",

@@ -54,16 +54,48 @@ pub struct Place {
     pub host: String,
     /// The port to listen on.
     pub port: u16,
-    /// The brokers of this process, which use PLAINTEXT.
+    /// The brokers of this process.
     pub brokers: Vec<(Str, u16)>,
     /// The names and URLs of the services that come before it. The registry is ready; the others may still be starting.
     pub services: Vec<(&'static str, String)>,
+    /// `None` beside a broker that uses PLAINTEXT.
+    #[doc(hidden)]
+    pub security: Option<Security>,
+}
+
+/// The properties of a service beside a broker that authenticates its clients.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Security {
+    /// Of its Kafka clients.
+    pub client: Vec<(String, String)>,
+    /// Of its host. With `ssl.*` keys, it listens for HTTPS.
+    pub host: Vec<(String, String)>,
+}
+
+impl Security {
+    /// The `ssl.*` keys of the host.
+    pub fn tls(&self) -> impl Iterator<Item = &(String, String)> {
+        self.host.iter().filter(|(key, _)| key.starts_with("ssl."))
+    }
+
+    /// `http` or `https`.
+    pub fn scheme(&self) -> &'static str {
+        if self.tls().next().is_some() { "https" } else { "http" }
+    }
+}
+
+/// Shows nothing, because both lists hold passwords.
+impl std::fmt::Debug for Security {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Security").finish_non_exhaustive()
+    }
 }
 
 impl Place {
     #[doc(hidden)]
     pub fn new(name: &'static str, host: String, port: u16) -> Self {
-        Self { name, host, port, brokers: Vec::new(), services: Vec::new() }
+        Self { name, host, port, brokers: Vec::new(), services: Vec::new(), security: None }
     }
 }
 

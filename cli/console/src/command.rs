@@ -89,8 +89,8 @@ impl Command {
 impl ConsoleOptions {
     fn run(self, context: &Context) -> Outcome {
         let config = self.config()?;
-        let (admission, generated) = self.admission()?;
         self.services.give_to_console()?;
+        let (admission, generated) = self.admission()?;
         // The console outlives outages of its cluster, so it also starts during one.
         if let Err(failure) = self.cluster.knock() {
             say(&format!("warning: {}: {}", failure.what, failure.why));
@@ -124,7 +124,7 @@ impl ConsoleOptions {
         let given = std::env::var_os(PASSWORD_VARIABLE);
         let invalid = |why: &str| Failure::new(Exit::Usage, format!("cannot use {PASSWORD_VARIABLE}"), why);
         self.cluster.addresses()?;
-        if self.kafka_login {
+        if self.kafka_login || klamm_cli_base::console::single_sign_on().is_some() {
             return match given {
                 Some(_) => Err(invalid("with --kafka-login, visitors use their own passwords")),
                 None => Ok((Admission::kafka(&self.cluster)?, None)),

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use axum::http::{HeaderValue, Method, Request, Response, StatusCode};
@@ -17,6 +17,7 @@ use http_body_util::{BodyExt as _, Limited};
 use klamm_cli_base::client_properties::ClientProperties;
 use klamm_cli_base::console::service;
 use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::schemas;
 use klamm_net::TokioPlatform;
 use klamm_net::untrusted::truncated;
 use klamm_net_client::http::{self, Body, Client, Settings};
@@ -33,6 +34,8 @@ const CONNECT_TIMEOUT_MS: u32 = 2_000;
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 /// The size of a service's error message on a page.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
+/// How long the console remembers whether a service applies the cluster's ACLs, and a schema that it has read for a visitor.
+const MEMORY: Duration = Duration::from_secs(5);
 const JSON: &str = "application/json";
 
 /// A service that the console can show.
@@ -72,16 +75,20 @@ impl Service {
 
 /// The connection pools of a console.
 #[derive(Default)]
-pub(crate) struct Clients(Mutex<BTreeMap<Service, Client>>);
+pub(crate) struct Clients {
+    pools: Mutex<BTreeMap<Service, Client>>,
+    /// Whether each service applies the cluster's ACLs, and when it has said so.
+    governed: Mutex<BTreeMap<Service, (Instant, bool)>>,
+}
+
+pub(crate) type SharedRegistry = std::sync::Arc<dyn schemas::Registry>;
 
 impl Clients {
     fn of(&self, service: Service, properties: &[(String, String)]) -> Result<Client, Failure> {
-        if let Some(client) = lock(&self.0).get(&service) {
+        if let Some(client) = lock(&self.pools).get(&service) {
             return Ok(client.clone());
         }
-        let tls = properties.iter().map(|(key, value)| (key.trim_start_matches("schema.registry."), value));
-        let tls = tls.filter(|(key, _)| key.starts_with("ssl."));
-        let mut tls: Vec<_> = tls.map(|(key, value)| (key.to_owned(), value.clone())).collect();
+        let mut tls = tls_of(properties);
         let mut settings = Settings::default();
         (settings.connect_timeout_ms, settings.read_timeout_ms) = (CONNECT_TIMEOUT_MS, 0);
         if !tls.is_empty() {
@@ -89,12 +96,59 @@ impl Clients {
             settings.opened_tls = ClientProperties::given(tls)?.tls()?;
         }
         let client = Client::new(&TokioPlatform::current(), settings);
-        lock(&self.0).insert(service, client.clone());
+        lock(&self.pools).insert(service, client.clone());
         Ok(client)
     }
 }
 
 impl Visit<'_> {
+    /// Whether a service has `authentication.method=CLUSTER`, which it says in its challenge.
+    pub(crate) fn is_governed(&self, which: Service) -> bool {
+        let known = lock(&self.console.remotes.governed).get(&which).copied();
+        if let Some((_, is_governed)) = known.filter(|(at, _)| at.elapsed() < MEMORY) {
+            return is_governed;
+        }
+
+        let Ok(remote) = self.remote(which) else { return false };
+        let ask = |url: &String| {
+            let request = Request::get(format!("{url}/")).body(http::body(Bytes::new())).ok()?;
+            let patience = Duration::from_millis(CONNECT_TIMEOUT_MS.into());
+            let response = wait(async { tokio::time::timeout(patience, remote.client.send(request)).await })
+                .ok()?
+                .ok()?;
+            Some(response.headers().contains_key("klamm-access"))
+        };
+        let is_governed = remote.urls.iter().find_map(ask).unwrap_or(false);
+        lock(&self.console.remotes.governed).insert(which, (Instant::now(), is_governed));
+        is_governed
+    }
+
+    /// The client that converts records: with the visitor's own credentials if the registry knows the cluster's users.
+    pub(crate) fn registry(&self) -> Option<SharedRegistry> {
+        if !self.is_governed(Service::Registry) {
+            return schemas::shared_of_console();
+        }
+        let mut kept = lock(&self.session.registry);
+        kept.take_if(|(at, _)| at.elapsed() >= MEMORY);
+
+        if kept.is_none() {
+            let (known, login) = (service("registry")?, &self.session.login);
+            let mut properties = tls_of(&known.properties);
+            properties.push(("url".into(), instances(&known.url).join(",")));
+            properties.push(match login.grant {
+                Some(_) => ("bearer.auth.token".into(), login.password.clone()),
+                None => ("basic.auth.user.info".into(), format!("{}:{}", login.user, login.password)),
+            });
+            let properties = properties
+                .into_iter()
+                .map(|(key, value)| (format!("schema.registry.{key}"), value))
+                .collect();
+            *kept =
+                Some((Instant::now(), schemas::RegistryOptions::default().connect_with(properties).ok()??));
+        }
+        kept.as_ref().map(|(_, registry)| registry.clone())
+    }
+
     /// A service, on behalf of this visitor.
     pub(crate) fn remote(&self, which: Service) -> Result<Remote, Failure> {
         let (name, words, option) = which.names();
@@ -103,12 +157,23 @@ impl Visit<'_> {
                 .next(format!("use `klamm serve --with {name}`, or {option} URL"))
         })?;
         let login = &self.session.login;
-        let basic = format!("Basic {}", STANDARD.encode(format!("{}:{}", login.user, login.password)));
-        let mut authorization = HeaderValue::try_from(basic).expect("base64 is valid in a header");
+        let credentials = match login.grant {
+            Some(_) => format!("Bearer {}", login.password),
+            None => format!("Basic {}", STANDARD.encode(format!("{}:{}", login.user, login.password))),
+        };
+        let mut authorization =
+            HeaderValue::try_from(credentials).expect("base64 and tokens are valid in a header");
         authorization.set_sensitive(true);
         let client = self.console.remotes.of(which, &known.properties)?;
         Ok(Remote { service: which, urls: instances(&known.url), client, authorization, timeout: TIMEOUT })
     }
+}
+
+fn tls_of(properties: &[(String, String)]) -> Vec<(String, String)> {
+    let all = properties
+        .iter()
+        .map(|(key, value)| (key.trim_start_matches("schema.registry.").to_owned(), value.clone()));
+    all.filter(|(key, _)| key.starts_with("ssl.")).collect()
 }
 
 /// The URLs in a list, without credentials and without a final slash.

@@ -72,12 +72,16 @@ const ROUTES: &[(&str, Route)] = &[
     ("/access", Page("/access", access::show)),
     ("/access/rule", Form(access::acls::add)),
     ("/access/unrule", Form(access::acls::remove)),
+    (access::roles::PATH, Form(access::roles::change)),
+    ("/audit", Page("/audit", access::audit::show)),
     ("/access/user", Form(access::users::set)),
     ("/access/quota", Form(access::quotas::set)),
     ("/console.css", Asset(STYLE)),
     ("/console.js", Asset(include_str!("assets/console.js"))),
     ("/first", Other(auth::first_route)),
     ("/login", Other(auth::login_route)),
+    (auth::START_PATH, Other(auth::start_route)),
+    (auth::CALLBACK_PATH, Other(auth::callback_route)),
     ("/logout", Other(auth::logout_route)),
 ];
 
@@ -104,7 +108,7 @@ pub(crate) const NAVIGATION: [(&str, &[Entry]); 4] = [
         ],
     ),
     ("Services", services::NAVIGATION),
-    ("Security", &[("/access", "Access", Icon::Lock)]),
+    ("Security", &[("/access", "Access", Icon::Lock), ("/audit", "Audit log", Icon::Clock)]),
 ];
 
 /// The path of every route of the console.

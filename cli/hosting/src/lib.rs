@@ -23,9 +23,46 @@ pub fn settings(place: &Place) -> Settings {
 /// Connects a service to the brokers of this process, starts it, and waits until it is ready or has failed. It is restarted after
 /// every failure.
 pub fn start<S: Service>(place: &Place, builder: Builder<S>) -> Starting {
-    let mut builder = supervised(builder, Restart::Always).cluster(Cluster::plaintext(place.brokers.clone()));
+    let mut builder = supervised(builder, Restart::Always);
     allow_from_environment(builder.settings_mut());
-    started(Box::pin(builder.start()))
+    match secure(place, builder.settings_mut()) {
+        Ok(cluster) => started(Box::pin(builder.cluster(cluster).start())),
+        Err(error) => Box::pin(async { Err(error) }),
+    }
+}
+
+/// The mechanism of callers' credentials beside a broker that authenticates its clients. The gate chooses the actual one.
+#[doc(hidden)]
+pub fn caller_mechanism(place: &Place) -> Option<klamm_net_client::Mechanism> {
+    place.security.as_ref().map(|_| klamm_net_client::Mechanism::Plain)
+}
+
+/// Gives a service the security settings of its broker, and returns its cluster.
+fn secure(place: &Place, settings: &mut Settings) -> Result<Cluster, klamm_cli_common::services::Error> {
+    let Some(security) = &place.security else { return Ok(Cluster::plaintext(place.brokers.clone())) };
+    if settings.authentication.is_on() {
+        return Err(
+            "beside a secured broker, the cluster's users apply; remove the service's authentication.method"
+                .into(),
+        );
+    }
+
+    let listener = Listener::http(&place.host, place.port).to_string().replacen("http", security.scheme(), 1);
+    let pairs = security.host.iter().map(|(key, value)| (&**key, &**value));
+    let (secured, _) = Settings::from_properties(pairs.chain([("listeners", &*listener)]), None)?;
+    (settings.listeners, settings.tls, settings.authentication) =
+        (secured.listeners, secured.tls, secured.authentication);
+    if settings.listeners[0].is_tls {
+        // The name in the broker's certificate.
+        let mut advertised = settings.listeners[0].clone();
+        advertised.host = place.brokers[0].0.to_string();
+        settings.advertised = Some(advertised).filter(|_| {
+            place.port != 0 && place.host.parse().is_ok_and(|ip: std::net::IpAddr| ip.is_unspecified())
+        });
+    }
+
+    let client = klamm_net_client::config::ClientProperties::given(security.client.clone())?;
+    Ok(Cluster::with_properties(place.brokers.clone(), &client)?)
 }
 
 fn supervised<S: Service>(builder: Builder<S>, restart: Restart) -> Builder<S> {

@@ -68,6 +68,9 @@ pub struct Configuration {
     /// A container listens on every interface, because nothing else can reach its loopback address.
     default_host: &'static str,
     features: Features,
+    /// Whether the service has an identity of its own in Kafka.
+    has_identity: bool,
+    peer_tokens: Vec<(String, std::sync::Arc<klamm_net_client::bearer::Bearer>)>,
 }
 
 impl ServeOptions {
@@ -101,7 +104,14 @@ impl ServeOptions {
             values.insert("listeners".into(), format!("{scheme}{listen}"));
         }
         let default_host = if self.config_from_env { "0.0.0.0" } else { "127.0.0.1" };
-        Ok(Configuration { product, values, default_host, features: Features::default() })
+        Ok(Configuration {
+            product,
+            values,
+            default_host,
+            features: Features::default(),
+            has_identity: false,
+            peer_tokens: Vec::new(),
+        })
     }
 
     /// Runs one or more hosts until a signal arrives or one of them ends. With `--check` it only reports success.
@@ -221,6 +231,70 @@ impl Configuration {
             .map_or(Ok(()), |(key, _)| Err(invalid(key, "Java classes cannot be loaded")))
     }
 
+    /// Whether the cluster's users and ACLs are to govern the service.
+    #[doc(hidden)]
+    pub fn is_by_cluster(&self) -> bool {
+        self.values
+            .get("authentication.method")
+            .is_some_and(|method| method.trim().eq_ignore_ascii_case("CLUSTER"))
+    }
+
+    /// Warns if every caller would use the service's Kafka permissions, and no setting says that this is intended.
+    #[doc(hidden)]
+    pub fn warn_if_open(&self) {
+        let is_decided = self
+            .values
+            .keys()
+            .any(|key| key == "authentication.method" || key.starts_with("ssl.client.auth"));
+        if self.has_identity && !is_decided {
+            say(&format!(
+                "warning: the {} authenticates with Kafka, but its API is open, so every caller uses its permissions: set \
+                 authentication.method=CLUSTER, or NONE if that is intended",
+                self.product.name
+            ));
+        }
+    }
+
+    /// Takes the OAuth client credentials for the registry, under the names of Confluent's clients behind one of the prefixes.
+    ///
+    /// # Errors
+    /// They are incomplete.
+    #[doc(hidden)]
+    pub fn take_registry_oauth(&mut self, url_key: &str, prefixes: &[&str]) -> Result<(), Failure> {
+        const KEYS: [(&str, &str); 4] = [
+            ("issuer.endpoint.url", "token.endpoint.url"),
+            ("client.id", "client.credentials.client.id"),
+            ("client.secret", "client.credentials.client.secret"),
+            ("scope", "scope"),
+        ];
+        let key = |prefix: &str, name: &str| format!("{prefix}bearer.auth.{name}");
+        let is_chosen = |prefix: &&&str| {
+            self.values
+                .get(&key(prefix, "credentials.source"))
+                .is_some_and(|source| source.trim() == "OAUTHBEARER")
+        };
+        let Some(prefix) = prefixes.iter().find(is_chosen) else { return Ok(()) };
+        self.take(&key(prefix, "credentials.source"));
+
+        let mut pairs = vec![
+            ("security.protocol".into(), "SASL_PLAINTEXT".into()),
+            ("sasl.mechanism".into(), "OAUTHBEARER".into()),
+        ];
+        for (name, of_kafka) in KEYS {
+            match self.take(&key(prefix, name)) {
+                Some(value) => pairs.push((format!("sasl.oauthbearer.{of_kafka}"), value)),
+                None if name == "scope" => {}
+                None => return Err(invalid(&key(prefix, name), "OAUTHBEARER needs it")),
+            }
+        }
+        let bearer = ClientProperties::given(pairs)?.bearer()?.expect("the mechanism is OAUTHBEARER");
+        let urls =
+            self.values.get(url_key).ok_or_else(|| invalid(url_key, "OAUTHBEARER needs it"))?.split(',');
+        self.peer_tokens
+            .extend(urls.map(|url| (url.trim().trim_end_matches('/').to_owned(), bearer.clone())));
+        Ok(())
+    }
+
     /// Removes the keys that `select` accepts.
     pub fn take_matching(&mut self, select: impl Fn(&str) -> bool) -> Vec<(String, String)> {
         self.values.extract_if(.., |key, _| select(key)).collect()
@@ -245,6 +319,8 @@ impl Configuration {
         let protocol = properties.security_protocol()?;
         self.features.tls |= protocol.uses_tls();
         self.features.sasl |= protocol.uses_sasl();
+        self.has_identity |= protocol.uses_sasl()
+            || protocol.uses_tls() && pairs.iter().any(|(key, _)| key.starts_with("ssl.keystore."));
         let options = ClusterOptions::of(properties.get("bootstrap.servers").unwrap_or("127.0.0.1:9092"))
             .with(properties)?;
         let properties: &config::ClientProperties = &options.properties;
@@ -279,6 +355,22 @@ impl Configuration {
             let mut advertised = first.clone();
             advertised.host = host;
             settings.advertised = Some(advertised);
+        }
+        settings.peer_tokens = self.peer_tokens;
+        if settings.authentication.is_by_cluster() {
+            if !self.has_identity {
+                return Err(invalid(
+                    "authentication.method",
+                    "CLUSTER needs a Kafka listener that authenticates its clients",
+                )
+                .next("set security.protocol and the service's own credentials"));
+            }
+            let is_local = |host: &str| {
+                host == "localhost" || host.parse().is_ok_and(|ip: std::net::IpAddr| ip.is_loopback())
+            };
+            if settings.listeners.iter().any(|listener| !listener.is_tls && !is_local(&listener.host)) {
+                say("warning: callers send their Kafka credentials to a listener without TLS");
+            }
         }
         self.features.tls |= settings.listeners.iter().any(|listener| listener.is_tls);
         java_options::check(&options, self.features).map_err(settings_failure)?;

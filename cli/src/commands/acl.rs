@@ -1,6 +1,7 @@
 //! `klamm acl`.
 
 use clap::{Args, Subcommand, ValueEnum};
+use klamm_access::{Groups, Role};
 use klamm_core::security::Principal;
 use klamm_core::security::acl::{
     Acl, Asker, Filter, Host, Operation, PatternFilter, PatternType, Permission,
@@ -28,7 +29,7 @@ pub struct AclCommand {
 enum Action {
     /// Lists ACLs
     List {
-        /// Only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID, cluster
+        /// Only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID, cluster, subject:NAME, connector:NAME, sql:NAME, service:NAME
         #[arg(value_parser = parse_resource)]
         resource: Option<Resource>,
         /// Only ACLs that apply to this principal
@@ -39,6 +40,15 @@ enum Action {
     Add(Rule),
     /// Removes ACLs
     Remove(Rule),
+    /// Adds the ACLs of a role
+    #[command(
+        after_help = "Examples:\n  klamm acl grant owner User:alice payroll\n  klamm acl grant reader Group:analysts shop\n  \
+                      klamm acl grant service User:registry registry"
+    )]
+    Grant(Binding),
+    /// Removes the ACLs of a role
+    #[command(after_help = "Example: klamm acl revoke owner User:alice payroll")]
+    Revoke(Binding),
     /// Shows whether an operation is authorized, and which ACL decides it
     #[command(visible_alias = "explain")]
     Why {
@@ -48,26 +58,48 @@ enum Action {
         /// The operation, such as write
         #[arg(value_parser = parse_operation)]
         operation: Operation,
-        /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster
+        /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster, subject:NAME, connector:NAME, sql:NAME, service:NAME
         #[arg(value_parser = parse_resource)]
         resource: Resource,
         /// The client's IP address
         #[arg(long, default_value = "127.0.0.1", value_name = "ADDRESS")]
         host: String,
+        /// The groups in the user's token
+        #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+        groups: Vec<String>,
     },
+}
+
+#[derive(Debug, Args)]
+struct Binding {
+    /// viewer, reader, writer, owner, admin or service
+    #[arg(value_parser = Role::parse)]
+    role: Role,
+    /// The principal, such as User:alice or Group:hr
+    #[arg(value_parser = parse_principal)]
+    principal: Principal,
+    /// A prefix of the names of topics, groups, subjects, connectors, streams and tables, or *; for the role service, its name
+    #[arg(default_value = "", hide_default_value = true)]
+    scope: String,
+}
+
+impl Binding {
+    fn acls(&self) -> Result<Vec<Acl>, Failure> {
+        access::role_rules(self.role, &self.principal, &self.scope)
+    }
 }
 
 #[derive(Debug, Args)]
 struct Rule {
     /// Whether the ACL allows or denies access
     verb: Verb,
-    /// The principal, such as User:alice; User:* matches all users
+    /// The principal, such as User:alice or Group:hr; User:* matches all users
     #[arg(value_parser = parse_principal)]
     principal: Principal,
     /// The operations, such as read,write or all
     #[arg(value_parser = parse_operations)]
     operations: Operations,
-    /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster; the name * matches all
+    /// The resource: topic:NAME, group:ID, transactional-id:ID, cluster, subject:NAME, connector:NAME, sql:NAME, service:NAME; the name * matches all
     #[arg(value_parser = parse_resource)]
     resource: Resource,
     /// Match the resource name as a prefix
@@ -109,42 +141,44 @@ impl AclCommand {
             Action::List { resource, principal } => {
                 list(context, &mut AdminSession::open(&self.cluster)?, resource, principal.as_ref())
             }
-            Action::Add(rule) => {
-                let acls = rule.acls()?;
-                let mut admin = AdminSession::open(&self.cluster)?;
-                told(admin.create_acls(acls.clone())?)?;
-                say(context, "added", &acls);
-                Ok(())
-            }
-            Action::Remove(rule) => {
-                let filters = rule.acls()?.iter().map(exactly).collect();
-                let mut admin = AdminSession::open(&self.cluster)?;
-                let removed = told(admin.delete_acls(filters)?)?;
-                if removed.is_empty() {
-                    let next = "see `klamm acl list`";
-                    let failure = Failure::new(Exit::Failure, "cannot remove the ACL", "no ACL matches");
-                    return Err(failure.next(next));
-                }
-                say(context, "removed", &removed);
-                Ok(())
-            }
-            Action::Why { principal, operation, resource, host } => {
+            Action::Add(rule) => add(context, &self.cluster, &rule.acls()?),
+            Action::Remove(rule) => remove(context, &self.cluster, &rule.acls()?),
+            Action::Grant(binding) => add(context, &self.cluster, &binding.acls()?),
+            Action::Revoke(binding) => remove(context, &self.cluster, &binding.acls()?),
+            Action::Why { principal, operation, resource, host, groups } => {
                 let mut admin = AdminSession::open(&self.cluster)?;
                 let asker = Asker { principal, host: Host::parse(&host) };
-                why(context, &mut admin, &asker, operation, &resource)
+                why(context, &mut admin, (&asker, &groups.into_iter().collect()), operation, &resource)
             }
         }
     }
 }
 
+fn add(context: &Context, cluster: &ClusterOptions, acls: &[Acl]) -> Outcome {
+    told(AdminSession::open(cluster)?.create_acls(acls.to_vec())?)?;
+    say(context, "added", acls);
+    Ok(())
+}
+
+fn remove(context: &Context, cluster: &ClusterOptions, acls: &[Acl]) -> Outcome {
+    let removed = told(AdminSession::open(cluster)?.delete_acls(acls.iter().map(exactly).collect())?)?;
+    if removed.is_empty() {
+        return Err(Failure::new(Exit::Failure, "cannot remove the ACL", "no ACL matches")
+            .next("see `klamm acl list`"));
+    }
+    say(context, "removed", &removed);
+    Ok(())
+}
+
 fn as_json(acl: &Acl) -> Value {
+    let resource = access::resource_of(acl);
     json!({
         "permission": acl.permission.name(),
         "principal": &*acl.principal,
         "host": &*acl.host,
         "operation": acl.operation.name(),
-        "resource_type": acl.resource_type.name(),
-        "resource": &*acl.name,
+        "resource_type": resource.kind.name(),
+        "resource": &*resource.name,
         "pattern": acl.pattern.name(),
     })
 }
@@ -155,7 +189,7 @@ fn say(context: &Context, done: &str, acls: &[Acl]) {
     }
     let verb = if done == "added" { "Added" } else { "Removed" };
     for acl in acls {
-        print_line(&format!("{verb} ACL: {acl}"));
+        print_line(&format!("{verb} ACL: {}", access::sentence(acl)));
     }
 }
 
@@ -165,16 +199,14 @@ fn list(
     resource: Option<Resource>,
     principal: Option<&Principal>,
 ) -> Outcome {
-    let filter = match resource {
-        Some(Resource { kind, name }) => Filter {
-            resource_type: Some(kind),
-            pattern: PatternFilter::Match,
-            name: Some(name.into()),
-            ..Filter::ANY
-        },
-        None => Filter::ANY,
-    };
-    let mut acls = told(admin.describe_acls(filter)?)?;
+    let mut acls = told(admin.describe_acls(Filter::ANY)?)?;
+    if let Some(wanted) = resource.map(|resource| resource.shown()) {
+        let filter = Filter { pattern: PatternFilter::Match, name: Some(wanted.name), ..Filter::ANY };
+        acls.retain(|acl| {
+            let own = access::resource_of(acl);
+            own.kind == wanted.kind && filter.selects(&Acl { name: own.name, ..acl.clone() })
+        });
+    }
     let is_meant = |acl: &Acl| match principal {
         Some(principal) => &*acl.principal == "User:*" || *acl.principal == *principal.to_string(),
         None => true,
@@ -187,7 +219,8 @@ fn list(
     }
     let row = |acl: &Acl| {
         let star = if acl.pattern == PatternType::Prefixed { " (prefixed)" } else { "" };
-        let resource = format!("{}:{}{star}", acl.resource_type, acl.name);
+        let resource = access::resource_of(acl);
+        let resource = format!("{}:{}{star}", resource.kind.name(), resource.name);
         let (permission, operation) = (acl.permission.to_string(), acl.operation.to_string());
         vec![resource, acl.principal.to_string(), acl.host.to_string(), permission, operation]
     };
@@ -199,11 +232,12 @@ fn list(
 fn why(
     context: &Context,
     admin: &mut AdminSession,
-    asker: &Asker,
+    member: (&Asker, &Groups),
     operation: Operation,
     resource: &Resource,
 ) -> Outcome {
-    let Verdict { allowed, reason, rule, next } = access::decide(admin, asker, operation, resource)?;
+    let Verdict { allowed, reason, rule, next } =
+        access::decide_for_member(admin, member, operation, resource)?;
     if context.is_json() {
         print_json(&json!({
             "allowed": allowed,

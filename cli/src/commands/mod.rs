@@ -8,7 +8,6 @@
 mod acl;
 #[cfg(feature = "laboratory")]
 mod bugs;
-mod certificates;
 #[cfg(feature = "laboratory")]
 mod check;
 mod cluster;

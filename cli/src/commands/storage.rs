@@ -10,7 +10,6 @@ use klamm_core::format::{self, InitialVoters};
 use klamm_wire::ClusterId;
 use serde_json::json;
 
-use super::certificates::Certificates;
 use super::cluster::parse_level;
 use super::kafka::{level_of, print_dependencies, print_mapping};
 use super::serve::{machine, properties};
@@ -18,6 +17,7 @@ use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::render::{print_json, print_line};
 use crate::users::NewUser;
+use klamm_cli_base::certificates::Certificates;
 
 /// Formats data directories, shows their ids, and recovers a lost quorum.
 #[derive(Debug, Args)]

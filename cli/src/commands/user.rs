@@ -5,16 +5,22 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use clap::{Args, Subcommand};
+use klamm_access::Role;
+use klamm_cli_base::service_profile::{self, scram_login};
 use klamm_client::admin::UserChange;
+use klamm_core::security::Principal;
 use klamm_core::security::sasl::Scram;
 use serde_json::{Value, json};
 
+use crate::access::{role_rules, told};
 use crate::connection::{AdminSession, ClusterOptions, all_or_failure, split};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
+use crate::profiles::{Profiles, SERVERS};
+use crate::properties::Properties;
 use crate::render::{print_json, print_line, print_table};
-use crate::users::NewUser;
+use crate::users::{NewUser, random_password};
 
 /// Shows, adds and removes those who can log in by SCRAM.
 #[derive(Debug, Args)]
@@ -42,6 +48,13 @@ enum Action {
         /// Number of hash iterations [default: 4096]
         #[arg(short, long, value_name = "TIMES")]
         iterations: Option<u32>,
+        /// Grant a role, such as owner:payroll or admin; may be repeated
+        #[arg(long, value_name = "ROLE[:PREFIX]")]
+        role: Vec<String>,
+        /// Save a profile with the user's name and password, for the cluster of the current profile. Without --password-file, the
+        /// password is generated
+        #[arg(long)]
+        save_profile: bool,
     },
     /// Removes the SCRAM credentials of users
     Remove {
@@ -62,8 +75,15 @@ impl User {
     pub(super) fn run(self, context: &Context) -> Outcome {
         match self.action {
             Action::List => list(context, &mut AdminSession::open(&self.cluster)?),
-            Action::Add { name, mechanism, password_file, iterations } => {
-                let password = read_password(&name, password_file)?;
+            Action::Add { name, mechanism, password_file, iterations, role, save_profile } => {
+                let acls =
+                    role.iter().map(|text| acls_of(text, &name)).collect::<Result<Vec<_>, _>>()?.concat();
+                let base = save_profile.then(|| profile_base(&self.cluster, &name)).transpose()?;
+                let password = if save_profile && password_file.is_none() {
+                    random_password()
+                } else {
+                    read_password(&name, password_file)?
+                };
                 let scrams = mechanism.map_or(Scram::ALL.to_vec(), |scram| vec![scram]);
                 let users: Vec<UserChange> = scrams
                     .into_iter()
@@ -73,6 +93,19 @@ impl User {
                 // A request changes each user once.
                 for user in users {
                     all_or_failure("cannot add the user", admin.alter_users(vec![user])?)?;
+                }
+                if let Some(mut settings) = base {
+                    let own = self.cluster.properties.get("sasl.mechanism").and_then(Scram::parse);
+                    settings.extend(scram_login(
+                        mechanism.or(own).unwrap_or(Scram::Sha512).name(),
+                        &name,
+                        &password,
+                    ));
+                    let file = Profiles::of_user()?.save(&name, &settings)?;
+                    say(&format!("saved profile {name}, with the password, in {}", file.display()));
+                }
+                if !acls.is_empty() {
+                    told(admin.create_acls(acls)?)?;
                 }
                 report(context, "added", &[name]);
                 Ok(())
@@ -85,6 +118,29 @@ impl User {
             }
         }
     }
+}
+
+fn acls_of(binding: &str, user: &str) -> Result<Vec<klamm_core::security::acl::Acl>, Failure> {
+    let (role, scope) = binding.split_once(':').unwrap_or((binding, ""));
+    let role = Role::parse(role).map_err(|why| Failure::new(Exit::Usage, "invalid role", why))?;
+    role_rules(role, &Principal::user(user), scope)
+}
+
+/// The settings of the current profile, without its credentials.
+fn profile_base(cluster: &ClusterOptions, name: &str) -> Result<Vec<(String, String)>, Failure> {
+    let refuse = |why: &str| Failure::new(Exit::Usage, format!("cannot save profile {name}"), why);
+    let current = service_profile::selected()
+        .ok_or_else(|| refuse("this command uses no profile to copy").next("add --profile NAME"))?;
+    let file = Profiles::of_user()?.path(name)?;
+    if file.exists() && Properties::read(&file)?.get(SERVERS) != Some(&cluster.shown()) {
+        return Err(refuse("it exists for another cluster")
+            .next(format!("delete it with `klamm profile remove {name}`")));
+    }
+
+    let shared = Properties::parse(current)?.into_iter().map(|entry| (entry.key, entry.value));
+    let shared =
+        shared.filter(|(key, _)| !["sasl.", "ssl.key", SERVERS].iter().any(|start| key.starts_with(start)));
+    Ok(std::iter::once((SERVERS.to_owned(), cluster.shown())).chain(shared).collect())
 }
 
 fn report(context: &Context, what: &str, names: &[String]) {

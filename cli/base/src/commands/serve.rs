@@ -1,5 +1,6 @@
 //! `klamm serve`: a broker until it is told to stop.
 
+mod audit;
 mod bitnami;
 mod check;
 pub mod environment;
@@ -7,8 +8,11 @@ mod first_start;
 mod login_file;
 pub mod machine;
 mod nodes;
+mod own_client;
 mod panel;
 pub mod properties;
+mod protection;
+mod secure;
 pub mod services;
 mod sources;
 mod supervisor;
@@ -89,6 +93,10 @@ pub struct Serve {
     /// on its default port of 127.0.0.1, unless an address is given
     #[arg(long, value_name = "NAME[=HOST:PORT]", value_delimiter = ',', conflicts_with_all = ["check", "health"])]
     with: Vec<String>,
+    /// Turn on TLS, authentication, ACLs and the audit log for the node and its services. Creates certificates, the user admin, and
+    /// the profile `secure` for commands
+    #[arg(long, conflicts_with_all = ["check", "health", "nodes", "config_from_env"])]
+    secure: bool,
     #[command(flatten)]
     console: ServiceOptions,
 }
@@ -123,6 +131,7 @@ impl Serve {
             flush: None,
             log_format: None,
             with: Vec::new(),
+            secure: false,
             console: ServiceOptions::default(),
         }
     }
@@ -140,11 +149,18 @@ impl Serve {
         let mut sources = self.sources()?;
         let first_start = sources.first_start.take();
         if self.check {
+            if let Ok(settings) = properties::settings(&sources.properties) {
+                protection::Protection::new(&sources.properties, &settings.config, None)?;
+            }
             return check::check(&sources, context);
         }
+        let secure = self.prepare_security(&mut sources.properties)?;
         let properties = sources.properties.clone();
         let mut settings = self.settings(&properties)?;
-        let services = Services::choose(&self.with, &settings.config)?;
+        let services = Services::choose(
+            &self.with,
+            protection::Protection::new(&properties, &settings.config, secure)?,
+        )?;
         self.begin_log(&mut settings, &sources, context)?;
         let preflight = klamm_net::tls::preflight(&settings);
         for warning in &preflight.warnings {
@@ -155,6 +171,7 @@ impl Serve {
         }
         let runtime = runtime(&settings.driver, self.nodes);
         let runtime = runtime.map_err(|error| Failure::new(Exit::Failure, "cannot start", error))?;
+        runtime.block_on(async { services.protection.audit.open() })?;
         let outcome = match self.nodes {
             Some(nodes) => {
                 runtime.block_on(nodes::serve(self.cluster_config(settings, nodes)?, services, context))
@@ -170,6 +187,21 @@ impl Serve {
         // Connections that are still open end with the process.
         runtime.shutdown_background();
         outcome
+    }
+
+    /// With `--secure`, writes its files and adds its settings.
+    fn prepare_security(&self, properties: &mut Properties) -> Result<Option<secure::Secure>, Failure> {
+        if !self.secure {
+            return Ok(None);
+        }
+        let (host, port) = address(self.listen.as_deref().unwrap_or("127.0.0.1:9092"))?;
+        let listen = Address { host: if host.is_empty() { "127.0.0.1" } else { &host }.into(), port };
+        let of_services = self.with.iter().filter_map(|text| Some(host_and_port(text.split_once('=')?.1)?.0));
+        let hosts = std::iter::once(listen.host.to_string()).chain(of_services).collect();
+
+        let secure = secure::Secure::prepare(self.data.as_deref().unwrap_or(Path::new(DIRECTORY)), hosts)?;
+        secure.configure(properties, &listen.to_string(), &self.http_listener().to_string())?;
+        Ok(Some(secure))
     }
 
     fn sources(&self) -> Result<Sources, Failure> {
@@ -197,7 +229,7 @@ impl Serve {
     fn settings(&self, properties: &Properties) -> Result<Settings, Failure> {
         let mut settings = match &self.config {
             Some(_) => properties::settings(properties)?,
-            None if self.config_from_env => properties::settings(properties)?,
+            None if self.config_from_env || self.secure => properties::settings(properties)?,
             None => {
                 // A single node has nobody to wait for: the first consumer gets its partitions at once.
                 let node = Config {
@@ -262,6 +294,9 @@ impl Serve {
         }
         machine::name_listeners(&mut settings);
         for directory in &log_dirs {
+            if settings.config.authorizer.is_none() {
+                secure::refuse_open_start(directory)?;
+            }
             if let Ok(Some(Layout { nodes, .. })) = Layout::read(directory) {
                 let why =
                     format!("{} holds a cluster of {nodes} nodes, not a single node", directory.display());
@@ -356,7 +391,7 @@ async fn serve(
         .map_err(|error| Failure::new(Exit::Failure, "cannot install signal handlers", error))?;
     let panel = panel::Panel::new(&config, variables.unwrap_or_default());
     let clients = config.node.listeners.iter().position(|at| !config.node.is_controller_listener(&at.name));
-    let log_dirs = config.log_dirs.clone();
+    let (log_dirs, listeners) = (config.log_dirs.clone(), config.node.listeners.clone());
     let waits_for = waits_for(&config.node, &log_dirs);
     let (pages, web) = (pages(&config.node), panel::Web::new(&config.node));
     let mut bound = tokio::select! {
@@ -369,6 +404,7 @@ async fn serve(
         Failure::new(Exit::Usage, "cannot set up TLS", error).next("correct this setting")
     })?;
     let mut server = bound.launch().map_err(|error| told(&error))?;
+    services.protection.on_bound(&listeners, server.addresses());
     let is_ready = tokio::select! {
         ready = server.ready() => ready.map(|()| true).map_err(|error| told(&error))?,
         () = signals.next() => false,
@@ -382,7 +418,7 @@ async fn serve(
                 server.addresses()[clients],
                 server.http_address(),
                 server.console_address(),
-                &services.urls(),
+                &services,
                 context,
             ),
             _ => panel::controller(server.addresses()[0], web, server.http_address(), context),

@@ -4,6 +4,7 @@
 //! this crate.
 
 mod services;
+mod single_sign_on;
 
 use std::sync::OnceLock;
 
@@ -14,6 +15,8 @@ use klamm_reports::html::STYLE;
 
 pub(crate) use services::announce;
 pub use services::{Service, ServiceOptions, service};
+#[doc(hidden)]
+pub use single_sign_on::{SingleSignOn, single_sign_on};
 
 static REGISTERED: OnceLock<Provider> = OnceLock::new();
 

@@ -46,12 +46,12 @@ fn add(name: &'static str, url: &str, properties: Vec<(String, String)>) {
 }
 
 /// Tells the console about a service of this process.
-pub(crate) fn announce(name: &'static str, url: &str) -> Outcome {
+pub(crate) fn announce(name: &'static str, url: &str, trust: &[(String, String)]) -> Outcome {
     if name == "registry" {
         let options = RegistryOptions { schema_registry: Some(url.to_owned()), ..RegistryOptions::default() };
         options.give_to_console()?;
     }
-    add(name, url, Vec::new());
+    add(name, url, trust.to_vec());
     Ok(())
 }
 
@@ -72,6 +72,9 @@ pub struct ServiceOptions {
     /// A properties file with the ssl.* settings for these URLs [default: trust the system's CAs]
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     services_config: Option<PathBuf>,
+    /// A properties file with the issuer and client.id of an OpenID Connect provider, for single sign-on
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    oidc_config: Option<PathBuf>,
 }
 
 impl ServiceOptions {
@@ -80,6 +83,7 @@ impl ServiceOptions {
     /// # Errors
     /// A URL or a setting is invalid, or a file cannot be read.
     pub fn give_to_console(&self) -> Outcome {
+        self.oidc_config.as_deref().map(super::SingleSignOn::install).transpose()?;
         self.registry.give_to_console()?;
         let registry = self.registry.properties()?;
         let url = registry.iter().rfind(|(key, _)| key == URL_KEY).map(|(_, url)| url.clone());

@@ -4,7 +4,6 @@
 
 mod ecs;
 mod fields;
-mod file;
 mod rate;
 
 use std::fmt::{self, Debug};
@@ -29,7 +28,7 @@ use tracing_subscriber::registry::LookupSpan;
 use crate::context::Context;
 use crate::exit::{Exit, Failure};
 use crate::when::{now_ms, show_time};
-use file::RotatingFile;
+use klamm_audit::RotatingFile;
 use rate::{Budgets, Verdict};
 
 /// Where lines go, and what they look like. Text on stderr until a broker is told something else.

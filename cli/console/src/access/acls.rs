@@ -1,7 +1,7 @@
 //! ACLs, and why a request is allowed or denied.
 
 use klamm_cli_base::access::{
-    Verdict, decide, exactly, parse_operation, parse_principal, parse_resource, rules, told,
+    self, Verdict, decide_for_member, exactly, parse_operation, parse_principal, parse_resource, rules, told,
 };
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_core::security::acl::{Acl, Asker, Filter, Host, Operation, PatternType, Permission, ResourceType};
@@ -13,7 +13,7 @@ use crate::ui::{self, Form, Table, Tone};
 use crate::{Done, Visit};
 
 const ADD: &str = "/access/rule";
-const RESOURCES: &str = "topic:NAME, group:ID, cluster";
+const RESOURCES: &str = "topic:, group:, subject:, connector:, sql:";
 
 pub(super) fn sections(visit: &mut Visit<'_>) -> Result<Markup, Failure> {
     let described = visit.admin.describe_acls(Filter::ANY)?;
@@ -32,7 +32,7 @@ pub(super) fn sections(visit: &mut Visit<'_>) -> Result<Markup, Failure> {
     });
     let (check, list) = (check(visit), told(described).map(|acls| list(visit, &acls)));
     let list = list_section("ACLs", list, "Add an ACL", form, visit.has_failed(ADD));
-    Ok(html! { (ui::section("Check authorization", &check)) (list) })
+    Ok(html! { (ui::section("Check authorization", &check)) (super::roles::section(visit)) (list) })
 }
 
 fn operations() -> Vec<(&'static str, &'static str)> {
@@ -45,7 +45,8 @@ fn check(visit: &mut Visit<'_>) -> Markup {
         .hinted("Principal", "who", "", "User:alice")
         .choice("Operation", "does", &operations(), "Read")
         .hinted("Resource", "with", "", RESOURCES)
-        .hinted("Host", "where", "", "127.0.0.1");
+        .hinted("Host", "where", "", "127.0.0.1")
+        .hinted("Groups", "groups", "", "none");
     let decision = visit.fields.is_set("who").then(|| match answer(visit) {
         Ok(Verdict { allowed, reason, next, .. }) => {
             let (tone, word) = if allowed { (Tone::Good, "Allowed") } else { (Tone::Bad, "Denied") };
@@ -60,7 +61,7 @@ fn check(visit: &mut Visit<'_>) -> Markup {
     html! { (form.plain("Check")) (decision.unwrap_or_default()) }
 }
 
-fn usage(why: String) -> Failure {
+pub(super) fn usage(why: String) -> Failure {
     Failure::new(Exit::Usage, "invalid input", why)
 }
 
@@ -70,12 +71,21 @@ fn answer(visit: &mut Visit<'_>) -> Result<Verdict, Failure> {
     let operation = parse_operation(fields.text("does")).map_err(usage)?;
     let resource = parse_resource(fields.text("with")).map_err(usage)?;
     let host = if fields.is_set("where") { fields.text("where") } else { "127.0.0.1" };
-    decide(visit.admin, &Asker { principal, host: Host::parse(host) }, operation, &resource)
+    let groups = fields.text("groups").split(',').map(str::trim).collect();
+    decide_for_member(
+        visit.admin,
+        (&Asker { principal, host: Host::parse(host) }, &groups),
+        operation,
+        &resource,
+    )
 }
 
 fn list(visit: &Visit<'_>, acls: &[Acl]) -> Markup {
     let wanted = visit.fields.text("q").to_lowercase();
-    let resource = |acl: &Acl| format!("{}:{}", acl.resource_type, acl.name);
+    let resource = |acl: &Acl| {
+        let resource = access::resource_of(acl);
+        format!("{}:{}", resource.kind.name(), resource.name)
+    };
     // A search matches the ACL as a sentence, or its cells in the table.
     let text = |acl: &Acl| format!("{acl}\n{} {}", acl.operation, resource(acl));
     let mut found: Vec<&Acl> = acls.iter().filter(|acl| text(acl).to_lowercase().contains(&wanted)).collect();
@@ -124,7 +134,7 @@ fn rule(visit: &Visit<'_>) -> Result<Vec<Acl>, Failure> {
 }
 
 fn sentence(verb: &str, acls: &[Acl]) -> String {
-    acls.iter().map(|acl| format!("{verb} ACL: {acl}.")).collect::<Vec<_>>().join(" ")
+    acls.iter().map(|acl| format!("{verb} ACL: {}.", access::sentence(acl))).collect::<Vec<_>>().join(" ")
 }
 
 pub(crate) fn add(visit: &mut Visit<'_>) -> Result<Done, Failure> {

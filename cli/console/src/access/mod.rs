@@ -1,7 +1,9 @@
 //! ACLs, SCRAM users and quotas.
 
 pub(crate) mod acls;
+pub(crate) mod audit;
 pub(crate) mod quotas;
+pub(crate) mod roles;
 pub(crate) mod users;
 
 use klamm_cli_base::exit::Failure;

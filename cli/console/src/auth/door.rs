@@ -59,7 +59,7 @@ impl Door {
         listeners.sort_by_key(|listener| Some(&listener.name) != between_brokers.as_ref());
         let (mut doors, mut reasons) = (Vec::new(), Vec::new());
         for listener in listeners {
-            match Self::at(config, listener) {
+            match Self::at(config, listener, &BY_PASSWORD) {
                 Ok(door) => doors.push(door),
                 Err(reason) => reasons.push(format!("Listener {} {reason}.", listener.name)),
             }
@@ -79,11 +79,27 @@ impl Door {
         Ok(doors)
     }
 
-    fn at(config: &Config, listener: &Listener) -> Result<Self, &'static str> {
+    /// The listener that accepts OAuth tokens, and the claim by which it names their users.
+    pub(super) fn for_tokens(config: &Config) -> Option<(Self, String)> {
+        let chosen = config.http.broker_listener.as_ref();
+        let mut listeners: Vec<&Listener> = config.broker_listeners().collect();
+        listeners.sort_by_key(|listener| Some(&listener.name) != chosen);
+
+        listeners.into_iter().find_map(|listener| {
+            let rules =
+                config.sasl.listeners.get(&listener.name)?.get(&Mechanism::OAuthBearer)?.tokens.as_ref()?;
+            Some((
+                Self::at(config, listener, &[Mechanism::OAuthBearer]).ok()?,
+                rules.subject_claim.to_string(),
+            ))
+        })
+    }
+
+    fn at(config: &Config, listener: &Listener, wanted: &[Mechanism]) -> Result<Self, &'static str> {
         let protocol = config.security_protocol(&listener.name);
         let known = config.sasl.listeners.get(&listener.name);
         let is_known = |mechanism: &Mechanism| known.is_some_and(|known| known.contains_key(mechanism));
-        let mechanisms: Vec<Mechanism> = BY_PASSWORD.into_iter().filter(is_known).collect();
+        let mechanisms: Vec<Mechanism> = wanted.iter().copied().filter(is_known).collect();
         if config.http.certificate_listeners.contains(&listener.name) {
             return Err("requires a client certificate");
         }
@@ -110,7 +126,9 @@ impl Door {
             .into_iter()
             .filter(|it| named.is_some_and(|name| name.eq_ignore_ascii_case(it.name())));
         let mechanisms: Vec<Mechanism> = mechanisms.collect();
-        if !protocol.uses_sasl() || mechanisms.is_empty() {
+        if !protocol.uses_sasl()
+            || mechanisms.is_empty() && klamm_cli_base::console::single_sign_on().is_none()
+        {
             let why = "the client settings use neither SCRAM nor PLAIN";
             return Err(Failure::new(Exit::Usage, "cannot use --kafka-login", why).next(
                 "set security.protocol=SASL_SSL and sasl.mechanism=SCRAM-SHA-512 in --command-config",
@@ -144,7 +162,13 @@ impl Door {
                 pairs.push((key.to_owned(), value.to_owned()));
             }
         }
-        let properties = ClientProperties::given(pairs)?;
+        let properties = match login {
+            Some((Mechanism::OAuthBearer, _, token)) => {
+                pairs.retain(|(key, _)| !matches!(&**key, "sasl.username" | "sasl.password"));
+                ClientProperties::given(pairs)?.with_token(token)
+            }
+            _ => ClientProperties::given(pairs)?,
+        };
         Ok(ClusterOptions::of(&self.address).with(properties)?.within_ms(Some(REQUEST_TIMEOUT_MS)))
     }
 }

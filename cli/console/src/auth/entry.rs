@@ -46,6 +46,24 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    /// Writes a login, or its failure, to the audit log.
+    pub(super) fn audit(&self, user: &str, failure: Option<&Failure>) {
+        let Some(log) = klamm_audit::installed() else { return };
+        log.record(klamm_audit::Entry {
+            service: "console".into(),
+            principal: if user.is_empty() { "".into() } else { format!("User:{user}").into() },
+            address: self.visitor.0.ip().to_canonical().to_string().into(),
+            action: "Login".into(),
+            outcome: if failure.is_some() {
+                klamm_audit::Outcome::Denied
+            } else {
+                klamm_audit::Outcome::Success
+            },
+            reason: failure.map(|failure| failure.why.as_str().into()).unwrap_or_default(),
+            ..Default::default()
+        });
+    }
+
     /// Whether the browser runs on the broker's machine. Behind a proxy on that machine, every browser seems to.
     fn is_local(&self) -> bool {
         self.visitor.0.ip().to_canonical().is_loopback()
@@ -76,6 +94,9 @@ impl<'a> Entry<'a> {
         let closed = |why: &str| Self::Closed(closed(why));
         match view.look(look).await {
             None => Self::Closed(no_response()),
+            Some((Err(_), _)) if klamm_cli_base::console::single_sign_on().is_some() => {
+                Self::Closed(ui::bare(Page::new("Log in", super::single_sign_on::button())).into_response())
+            }
             Some((Err(why), _)) => closed(&why),
             Some((Ok(doors), has_users)) if has_users || !doors[0].mechanisms.is_empty() => {
                 Self::Login(view, doors)
@@ -162,7 +183,8 @@ fn login_page(console: &Console, refusal: &str) -> Page {
         label { span { "Password" } input type="password" name="password" autocomplete="current-password" required; }
         button.primary { "Log in" }
     };
-    Page::new("Log in", form(refusal, "/login", user, &rest)).lead(lead)
+    Page::new("Log in", html! { (form(refusal, "/login", user, &rest)) (super::single_sign_on::button()) })
+        .lead(lead)
 }
 
 fn first_page(refusal: &str) -> Page {
@@ -202,6 +224,7 @@ async fn log_in(console: &Console, caller: &Caller, fields: &Fields) -> Response
         Entry::First(..) => return Redirect::to("/login").into_response(),
         Entry::Closed(response) => return response,
     };
+    caller.audit(user, login.as_ref().err());
     match login {
         Ok(login) => {
             tracing::info!(target: "klamm::console", %user, %client, "logged in");
@@ -244,7 +267,7 @@ fn let_in(console: &Console, caller: &Caller, login: Login) -> Response {
     ([(SET_COOKIE, cookie)], Redirect::to("/")).into_response()
 }
 
-async fn on_thread<T: Send + 'static>(
+pub(super) async fn on_thread<T: Send + 'static>(
     console: &Console,
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {

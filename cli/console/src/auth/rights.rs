@@ -30,12 +30,37 @@ impl Right {
     }
 }
 
+/// The console's own checks for a service. They all pass if the service applies the cluster's ACLs itself.
+#[derive(Clone, Copy)]
+pub(crate) struct ServiceRights<'a> {
+    pub(crate) visit: &'a Visit<'a>,
+    is_governed: bool,
+}
+
+impl ServiceRights<'_> {
+    pub(crate) fn granted(self, rights: BTreeSet<Right>) -> BTreeSet<Right> {
+        if self.is_governed { rights } else { self.visit.granted(rights) }
+    }
+
+    pub(crate) fn may(self, right: Right) -> bool {
+        self.is_governed || self.visit.may(right)
+    }
+
+    pub(crate) fn require(self, right: Right) -> Result<(), Failure> {
+        if self.is_governed { Ok(()) } else { self.visit.require(right) }
+    }
+}
+
 impl Visit<'_> {
+    pub(crate) fn at(&self, service: crate::remote::Service) -> ServiceRights<'_> {
+        ServiceRights { visit: self, is_governed: self.is_governed(service) }
+    }
+
     /// Those of the rights that the visitor has now. A right that cannot be checked is not granted.
     pub(crate) fn granted(&self, rights: BTreeSet<Right>) -> BTreeSet<Right> {
         let asker = &self.session.login.asker;
         match &self.console.backend {
-            Backend::Node(view) => at_node(view, asker, rights),
+            Backend::Node(view) => at_node(view, (asker, &self.session.login.groups), rights),
             Backend::Standalone(admission) => match **admission {
                 // The visitor is the administrator of this console, and brokers still check its client.
                 Admission::Password(..) => rights,
@@ -60,13 +85,19 @@ impl Visit<'_> {
     }
 }
 
-fn at_node(view: &NodeView, asker: &Asker, rights: BTreeSet<Right>) -> BTreeSet<Right> {
+fn at_node(
+    view: &NodeView,
+    (asker, groups): (&Asker, &klamm_access::Groups),
+    rights: BTreeSet<Right>,
+) -> BTreeSet<Right> {
     let rights: Vec<Right> = rights.into_iter().collect();
     let mut granted = BTreeSet::new();
     for mut slice in rights.chunks(SLICE).map(<[Right]>::to_vec) {
-        let asker = asker.clone();
+        let (asker, groups) = (asker.clone(), groups.clone());
         let decide = move |node: &Node| {
-            slice.retain(|Right(operation, kind, name)| node.permits(&asker, *operation, *kind, name));
+            slice.retain(|Right(operation, kind, name)| {
+                node.permits_member((&asker, &groups), (*operation, *kind, name))
+            });
             slice
         };
         let Some(slice) = wait(view.look(decide)) else { return BTreeSet::new() };

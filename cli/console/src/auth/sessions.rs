@@ -41,6 +41,8 @@ pub(crate) struct Session {
     /// Stands in each form: a page of another site does not know it.
     pub(crate) token: String,
     pub(crate) sampler: Arc<Sampler>,
+    /// The visitor's own client of the registry, and when it was created.
+    pub(crate) registry: Mutex<Option<(Instant, crate::remote::SharedRegistry)>>,
     clients: Mutex<Vec<AdminSession>>,
     notice: Mutex<Option<Notice>>,
     begun: Instant,
@@ -104,6 +106,7 @@ impl Sessions {
             token: secret(),
             sampler,
             clients: Mutex::default(),
+            registry: Mutex::default(),
             notice: Mutex::default(),
             begun: now,
             used: Mutex::new(now),
@@ -120,6 +123,23 @@ impl Sessions {
         all.insert(key.clone(), Arc::new(session));
         let secure = if is_secure { "; Secure" } else { "" };
         format!("{NAME}={key}; Path=/; HttpOnly; SameSite=Strict{secure}")
+    }
+
+    /// Gives a session another login, unless it has ended. Its cookie and its forms stay valid.
+    pub(crate) fn renew(&self, headers: &HeaderMap, login: Login) -> Option<Arc<Session>> {
+        let mut all = lock(&self.0);
+        let session = all.get_mut(&key_of(headers)?)?;
+        *session = Arc::new(Session {
+            login,
+            token: session.token.clone(),
+            sampler: session.sampler.clone(),
+            clients: Mutex::default(),
+            registry: Mutex::default(),
+            notice: Mutex::new(session.notice()),
+            begun: session.begun,
+            used: Mutex::new(Instant::now()),
+        });
+        Some(session.clone())
     }
 
     /// Ends a session. The cookie to be set.
@@ -139,10 +159,14 @@ pub(crate) fn secret() -> String {
 }
 
 fn key_of(headers: &HeaderMap) -> Option<String> {
+    cookie(headers, NAME)
+}
+
+pub(super) fn cookie(headers: &HeaderMap, wanted: &str) -> Option<String> {
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
     let mut pairs =
         cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    pairs.find(|(name, _)| *name == NAME).map(|(_, key)| key.to_owned())
+    pairs.find(|(name, _)| *name == wanted).map(|(_, key)| key.to_owned())
 }
 
 /// As [`is_own`], but a form may also come from `klamm.http.public.url`, whatever `Host` the proxy sends.

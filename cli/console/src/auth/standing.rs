@@ -24,8 +24,10 @@ pub(super) type Credentials = Vec<(Scram, Credential)>;
 /// A successful login.
 pub(crate) struct Login {
     pub(crate) user: String,
-    /// For the services.
+    /// For the services. With `grant`, it is the access token.
     pub(crate) password: String,
+    pub(crate) grant: Option<super::single_sign_on::Grant>,
+    pub(crate) groups: klamm_access::Groups,
     /// How the cluster is reached on behalf of this user.
     pub(crate) options: ClusterOptions,
     /// Who the brokers take the console for: the user, or `User:ANONYMOUS` on a listener without SASL.
@@ -58,6 +60,8 @@ impl Login {
         Self {
             user,
             password: password.to_owned(),
+            grant: None,
+            groups: Default::default(),
             options,
             asker,
             credentials,
@@ -66,6 +70,9 @@ impl Login {
     }
 
     pub(crate) async fn standing(&self, console: &Console) -> Standing {
+        if let Some(grant) = &self.grant {
+            return if Instant::now() < grant.expires_at { Standing::Valid } else { Standing::Revoked };
+        }
         match &console.backend {
             Backend::Node(view) => self.at_node(view).await,
             Backend::Standalone(admission) => match **admission {

@@ -34,8 +34,9 @@ enum Decoder {
 }
 
 /// The decoders that a visitor has chosen.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Decoders {
+    pub(super) registry: Option<crate::remote::SharedRegistry>,
     key: Decoder,
     value: Decoder,
 }
@@ -67,15 +68,16 @@ impl Decoders {
             "schema" => Decoder::Schema,
             _ => Decoder::Automatic,
         };
-        Self { key: decoder("key-as"), value: decoder("value-as") }
+        Self { registry: None, key: decoder("key-as"), value: decoder("value-as") }
     }
 
-    pub(super) fn decode(self, record: &ConsumerRecord, part: Part) -> Decoded {
+    pub(super) fn decode(&self, record: &ConsumerRecord, part: Part) -> Decoded {
         let Some(bytes) = part.of(record) else {
             return Decoded { content: Content::Null, format: String::new() };
         };
         let decoder = if part == Part::Key { self.key } else { self.value };
-        let registry = of_console().filter(|_| matches!(decoder, Decoder::Automatic | Decoder::Schema));
+        let registry =
+            self.registry.as_ref().filter(|_| matches!(decoder, Decoder::Automatic | Decoder::Schema));
         let Some(framed) = registry.and_then(|registry| registry.decode(record, part)) else {
             return plain(decoder, bytes);
         };

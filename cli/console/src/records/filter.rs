@@ -82,7 +82,7 @@ impl Filter {
         self.0.is_empty()
     }
 
-    pub(super) fn matches(&self, record: &ConsumerRecord, decoders: Decoders) -> bool {
+    pub(super) fn matches(&self, record: &ConsumerRecord, decoders: &Decoders) -> bool {
         let parts = [OnceCell::new(), OnceCell::new()];
         let holds = |condition: &Condition| match &condition.source {
             Source::Part(part, path) => {
@@ -207,7 +207,7 @@ mod tests {
             value: Some(value.into()),
             headers: vec![("trace.id".into(), Some("a and b".into()))],
         };
-        Ok(Filter::parse(filter)?.matches(&record, Decoders::default()))
+        Ok(Filter::parse(filter)?.matches(&record, &Decoders::default()))
     }
 
     #[test]

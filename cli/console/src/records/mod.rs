@@ -91,8 +91,9 @@ fn search_form(fields: &Fields, topic: &str) -> Markup {
 fn results(visit: &mut Visit<'_>, search: Search) -> Result<Markup, Failure> {
     let (fields, console) = (visit.fields, visit.console);
     let mut reading = Reading::begin(visit, search, &console.searches)?;
+    let registry = reading.search().decoders.registry.clone();
     let (lines, seen) = reading.next(&|record| {
-        let line = View::new(record, fields).line(console.is_read_only);
+        let line = View::new(record, fields, registry.clone()).line(console.is_read_only);
         let bytes = line.0.len();
         (line, bytes)
     })?;

@@ -36,7 +36,7 @@ pub(crate) struct Search {
     value: String,
     header: String,
     filter: Filter,
-    decoders: Decoders,
+    pub(super) decoders: Decoders,
     pub(crate) count: usize,
     /// Where an earlier page stopped, by partition: the next offset, or the end of the rest for the newest records.
     resume: Option<BTreeMap<i32, Offset>>,
@@ -129,7 +129,7 @@ impl Search {
         header
             && contains(Part::Key, &self.key)
             && contains(Part::Value, &self.value)
-            && self.filter.matches(record, self.decoders)
+            && self.filter.matches(record, &self.decoders)
     }
 }
 
@@ -183,9 +183,10 @@ impl Reading {
     /// Looks up the offsets to search. `permits` bounds how many searches hold memory at the same time.
     pub(crate) fn begin(
         visit: &mut Visit<'_>,
-        search: Search,
+        mut search: Search,
         permits: &Arc<Semaphore>,
     ) -> Result<Self, Failure> {
+        search.decoders.registry = visit.registry();
         let failed =
             |why: &str| Failure::new(Exit::Failure, format!("cannot read topic {}", search.topic), why);
         let described = visit.admin.describe_topics(Some(vec![search.topic.clone()]))?;
@@ -225,8 +226,16 @@ impl Reading {
         &mut self,
         keep: &dyn Fn(&ConsumerRecord) -> (T, usize),
     ) -> Result<(Vec<T>, usize), Failure> {
+        self.next_if(&|record| Some(keep(record)))
+    }
+
+    /// The same, without the records of which `keep` keeps nothing.
+    pub(crate) fn next_if<T>(
+        &mut self,
+        keep: &dyn Fn(&ConsumerRecord) -> Option<(T, usize)>,
+    ) -> Result<(Vec<T>, usize), Failure> {
         let Self { search, scanner, .. } = self;
-        let keep = |record: &ConsumerRecord| search.selects(record).then(|| keep(record));
+        let keep = |record: &ConsumerRecord| search.selects(record).then(|| keep(record))?;
         let wanted = Wanted {
             is_newest_first: search.is_newest_first(),
             count_max: search.count,

@@ -31,8 +31,13 @@ pub(super) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    pub(super) fn new(record: &'a ConsumerRecord, fields: &Fields) -> Self {
-        let (decoders, name) = (Decoders::of(fields), &record.partition);
+    pub(super) fn new(
+        record: &'a ConsumerRecord,
+        fields: &Fields,
+        registry: Option<crate::remote::SharedRegistry>,
+    ) -> Self {
+        let (mut decoders, name) = (Decoders::of(fields), &record.partition);
+        decoders.registry = registry;
         let mut query =
             format!("topic={}&partition={}&at={}", encoded(&name.topic), name.partition, record.offset);
         for field in ["key-as", "value-as"].into_iter().filter(|field| fields.is_set(field)) {
@@ -128,7 +133,7 @@ fn named(visit: &mut Visit<'_>) -> Result<ConsumerRecord, Failure> {
 
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let record = named(visit)?;
-    let (view, name) = (View::new(&record, visit.fields), &record.partition);
+    let (view, name) = (View::new(&record, visit.fields, visit.registry()), &record.partition);
     let kind = if record.is_log_append_time { "Append time (UTC)" } else { "Create time (UTC)" };
     let facts = ui::facts(&[("Topic", ui::topic_link(&name.topic)), (kind, ui::time(record.timestamp_ms))]);
     Ok(Page::new(

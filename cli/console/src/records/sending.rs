@@ -64,7 +64,7 @@ pub(super) fn panel(visit: &mut Visit<'_>, topic: &str) -> Result<Option<Markup>
         Some(value) => form = form.lines("Value", "value", value, 6),
         None => fixed.push("value"),
     }
-    for (part, subject) in schemas::subjects(topic) {
+    for (part, subject) in schemas::subjects(visit, topic) {
         if !fixed.contains(&part.name()) {
             let label =
                 format!("Validate and convert the {} with the latest schema of {subject}", part.name());
@@ -135,7 +135,7 @@ pub(crate) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
         record = ProducerRecord { key, value, headers, ..record };
     }
     edit(&mut record, fields)?;
-    schemas::encode(&mut record, fields)?;
+    schemas::encode(&mut record, visit)?;
     let sentence = format!("Sent a record to {}.", produce(visit, record)?);
     Ok(Done { sentence, next: format!("/records?topic={}", encoded(&topic)) })
 }

@@ -1,6 +1,7 @@
 //! The pages of the services: schemas, connectors, SQL, the data flow between them, and the balancer.
 //!
 //! A service without authentication cannot tell visitors apart, so every handler checks the visitor's ACLs before it calls one.
+//! A service with `authentication.method=CLUSTER` decides alone.
 
 mod balancer;
 mod connectors;
@@ -87,8 +88,8 @@ fn administrator() -> Right {
 }
 
 /// Whether to offer changes that need a right.
-fn may_change(visit: &Visit<'_>, right: Right) -> bool {
-    !visit.console.is_read_only && visit.may(right)
+fn may_change(rights: crate::auth::ServiceRights<'_>, right: Right) -> bool {
+    !rights.visit.console.is_read_only && rights.may(right)
 }
 
 /// A form that leads back to `from` if its change fails. Callers have checked [`may_change`].

@@ -43,6 +43,7 @@ pub(crate) fn split(mut configuration: Configuration) -> Result<Parts, Failure> 
     let client = configuration.take_matching(|key| ClientProperties::knows(key) && !is_for_tokens(key));
     let cluster = client_cluster(&mut configuration, client)?;
     configuration.values().extend(tls);
+    configuration.warn_if_open();
     // One thread coordinates, and the others run the tasks.
     let threads = 1 + std::thread::available_parallelism().map_or(1, NonZero::get);
     configuration.values().entry("klamm.tasks".into()).or_insert_with(|| threads.to_string());

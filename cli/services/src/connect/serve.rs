@@ -112,7 +112,8 @@ pub(crate) fn start(place: Place) -> Starting {
             values.entry(klamm_connect_transforms::DEFAULT_REGISTRY.into()).or_insert_with(|| url.clone());
         }
         properties::add_defaults(values);
-        let config = distributed_config(&mut configuration)?;
+        let mut config = distributed_config(&mut configuration)?;
+        config.is_authenticated = place.security.is_some();
         let Parts { settings, .. } = properties::split(configuration)?;
         setup::builder(settings, config)
     };

@@ -79,7 +79,7 @@ pub(crate) fn refused(error: ConfigError) -> Failure {
 /// Workers have no credentials for each other. They sign their requests, and the worker checks the signatures.
 fn secure_internal_requests(settings: &mut Settings, config: &mut WorkerConfig) -> Result<(), Failure> {
     let authentication = &mut settings.authentication;
-    config.is_authenticated = authentication.password_file.is_some() || authentication.tokens.is_some();
+    config.is_authenticated |= authentication.is_on();
     if config.is_authenticated {
         let key = "connect.protocol";
         if config.properties().get(key).is_some_and(|protocol| !protocol.eq_ignore_ascii_case("sessioned")) {

@@ -27,6 +27,14 @@ pub(super) fn read(mut properties: Configuration) -> Result<(RegistryConfig, Clu
         let value = properties.values().get(*key).map(|value| value.trim().to_ascii_lowercase());
         matches!(value.as_deref(), Some("required" | "requested" | "true"))
     });
+    if config.permissions.is_some() && properties.is_by_cluster() {
+        return Err(invalid(
+            PERMISSIONS_FILE,
+            "with authentication.method=CLUSTER, the cluster's ACLs apply",
+        )
+        .next("remove it, and add its rules with `klamm acl add allow USER OPERATIONS subject:NAME`"));
+    }
+    properties.warn_if_open();
     let settings = properties.settings()?;
     let has_certificates = asks_for_certificates && settings.listeners.iter().any(|listener| listener.is_tls);
     let has_credentials =

@@ -21,6 +21,7 @@ pub(super) fn read(mut from: Configuration) -> Result<(Config, Cluster, Settings
     from.refuse_interceptors()?;
     let mut config = Config::default();
     read_own(&mut from, &mut config)?;
+    from.take_registry_oauth("schema.registry.url", &["", "schema.registry."])?;
     let registry = from.take_matching(RegistrySettings::is_key);
     config.registry =
         RegistrySettings::from_properties(registry.iter().map(|(key, value)| (&**key, &**value)))
@@ -32,11 +33,21 @@ pub(super) fn read(mut from: Configuration) -> Result<(Config, Cluster, Settings
         identity(&mut from, &ClientProperties::given(shared.clone()).map_err(settings_failure)?)?;
     let cluster = from.cluster(shared)?;
     let mut settings = from.settings()?;
-    settings.authentication.pass_through = config.identity != KafkaIdentity::Proxy;
+    match config.identity {
+        KafkaIdentity::Caller(mechanism) => settings.authentication.pass_through_with(mechanism),
+        _ if settings.authentication.is_by_cluster() => {
+            return Err(invalid(
+                IDENTITY,
+                "authentication.method=CLUSTER needs the identity caller, and SASL",
+            ));
+        }
+        _ => {}
+    }
     config.body_bytes_max = usize::try_from(settings.limits.body_bytes).unwrap_or(usize::MAX);
     let is_exposed =
         |host: &str| host != "localhost" && !host.parse().is_ok_and(|it: std::net::IpAddr| it.is_loopback());
     if settings.authentication.pass_through
+        && !settings.authentication.is_by_cluster()
         && settings.listeners.iter().any(|it| !it.is_tls && is_exposed(&it.host))
     {
         say("warning: callers send their Kafka credentials to a listener without TLS");

@@ -53,6 +53,8 @@ fn builder(settings: Settings, config: Config) -> Builder<Proxy> {
 pub(crate) fn start(place: Place) -> Starting {
     let registry = place.services.iter().find(|(name, _)| *name == "registry");
     let mut config = Config::default();
+    config.identity = klamm_cli_hosting::caller_mechanism(&place)
+        .map_or(config.identity, klamm_rest::KafkaIdentity::Caller);
     match registry.map(|(_, url)| klamm_schema_client::Settings::new(url)).transpose() {
         Ok(settings) => config.registry = settings,
         Err(reason) => return Box::pin(async move { Err(reason.into()) }),

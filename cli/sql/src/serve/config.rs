@@ -64,7 +64,16 @@ pub(super) fn read(mut from: Configuration) -> Result<Setup, Failure> {
     let state_directory = from.take("state.dir").map(PathBuf::from);
     let cluster = kafka::read(&mut from, ssl, &mut config)?;
     let mut settings = from.settings()?;
-    settings.authentication.pass_through = config.caller_mechanism.is_some();
+    match config.caller_mechanism {
+        Some(mechanism) => settings.authentication.pass_through_with(mechanism),
+        None if settings.authentication.is_by_cluster() => {
+            return Err(invalid(
+                "klamm.sql.kafka.identity",
+                "authentication.method=CLUSTER needs the identity caller, and SASL",
+            ));
+        }
+        None => {}
+    }
     // The host refuses other origins, and the server grants these their CORS headers.
     settings.allowed_origins.extend(config.allowed_origins.iter().map(ToString::to_string));
     config.allowed_origins = settings.allowed_origins.iter().map(|origin| origin.as_str().into()).collect();
@@ -74,6 +83,7 @@ pub(super) fn read(mut from: Configuration) -> Result<Setup, Failure> {
     let is_local =
         |host: &str| host == "localhost" || host.parse().is_ok_and(|it: std::net::IpAddr| it.is_loopback());
     if settings.authentication.pass_through
+        && !settings.authentication.is_by_cluster()
         && settings.listeners.iter().any(|it| !it.is_tls && !is_local(&it.host))
     {
         say("warning: callers send their Kafka credentials to a listener without TLS");
@@ -87,6 +97,7 @@ fn read_services(from: &mut Configuration, config: &mut Config) -> Result<(), Fa
     let origins = from.take("access.control.allow.origin").unwrap_or_default();
     config.allowed_origins =
         origins.split(',').map(str::trim).filter(|it| !it.is_empty()).map(Into::into).collect();
+    from.take_registry_oauth(REGISTRY_URL, &["ksql.schema.registry."])?;
     let registry = from.take_matching(|key| key.strip_prefix("ksql.").is_some_and(RegistrySettings::is_key));
     let registry = registry.iter().map(|(key, value)| (&key["ksql.".len()..], &**value));
     config.thread.registry =

@@ -42,6 +42,7 @@ pub fn start(place: Place) -> Starting {
         let url =
             |service: &str| place.services.iter().find(|(name, _)| *name == service).map(|(_, url)| url);
         let mut config = Config::default();
+        config.caller_mechanism = klamm_cli_hosting::caller_mechanism(&place);
         config.thread.registry =
             url("registry").map(|url| klamm_schema_client::Settings::new(url)).transpose()?;
         config.connect = url("connect").map(|url| Connect { url: url.clone(), authorization: None });

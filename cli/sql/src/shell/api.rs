@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Limited};
 use klamm_cli_common::exit::{Exit, Failure};
-use klamm_cli_common::properties::Properties;
 use klamm_cli_common::schemas::URL_KEY;
+use klamm_cli_common::service_profile;
 use klamm_cli_hosting::serve::settings_failure;
 use klamm_net_client::TokioPlatform;
 use klamm_net_client::config::ClientProperties;
@@ -62,8 +62,12 @@ pub(super) struct Api {
 impl Api {
     /// The keys of authentication are those of a registry client. It must be called within a runtime.
     pub(super) fn new(options: &Options) -> Result<Self, Failure> {
-        let file = options.command_config.as_deref().map(Properties::read).transpose()?.unwrap_or_default();
         let variable = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
+        let file = service_profile::properties(
+            "sql",
+            options.command_config.as_deref(),
+            options.url.as_deref().or(variable.as_deref()),
+        )?;
         let url = options.url.as_deref().or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL);
         let (tls, others): (Vec<_>, Vec<_>) =
             file.pairs().filter(|(key, _)| *key != "url").partition(|(key, _)| key.starts_with("ssl."));

@@ -78,9 +78,10 @@ impl Panel {
         address: SocketAddr,
         http: Option<&Http>,
         console: Option<SocketAddr>,
-        services: &Services,
+        beside: &super::Services,
         context: &Context,
     ) {
+        let services = &beside.urls();
         let console = self.web.console(http, console);
         let port = if self.port == 0 { address.port() } else { self.port };
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
@@ -109,8 +110,18 @@ impl Panel {
                 "  config   {keys} from the environment; `serve --config-from-env --check` lists them"
             ));
         }
+        if let Some(secure) = &beside.protection.secure {
+            print_line(&format!(
+                "  user     admin, with its password in {}",
+                secure.path("admin.properties")
+            ));
+            print_line(&format!("  CA       {}", secure.path("ca.pem")));
+        }
         let file = if self.is_secured { " --command-config client.properties" } else { "" };
-        print_commands(&format!("{}{file}", server_option(&address)), &[]);
+        print_commands(
+            &beside.client_option.clone().unwrap_or_else(|| format!("{}{file}", server_option(&address))),
+            &[],
+        );
         print_line("");
         print_line("Ctrl-C stops the node.");
     }

@@ -6,12 +6,13 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use klamm_cli_common::services::registered;
 pub use klamm_cli_common::services::{Entry, Error, Place, Started, Starting, register};
-use klamm_core::config::{Config, SecurityProtocol};
+
 use klamm_net::services::ServiceHealth;
 use klamm_wire::Str;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
+use super::protection::Protection;
 use super::signals::Signals;
 use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
@@ -46,11 +47,14 @@ pub(super) struct Services {
     running: Vec<Running>,
     /// The first failure.
     outcome: Outcome,
+    pub(super) protection: Protection,
+    /// With `--secure`: the option with which commands connect.
+    pub(super) client_option: Option<String>,
 }
 
 impl Services {
     /// Reads the values of `--with`.
-    pub(super) fn choose(with: &[String], node: &Config) -> Result<Self, Failure> {
+    pub(super) fn choose(with: &[String], protection: Protection) -> Result<Self, Failure> {
         let table = registered().unwrap_or_default();
         let refuse = |why: String, next: &str| Failure::new(Exit::Usage, "cannot use --with", why).next(next);
         let mut addresses: Vec<Option<(String, u16)>> = vec![None; table.len()];
@@ -78,17 +82,22 @@ impl Services {
                 return Err(refuse(format!("{name} is named twice"), "name each service once"));
             }
         }
-        let protocol = node.broker_listeners().next().map(|listener| node.security_protocol(&listener.name));
-        if !with.is_empty() && protocol != Some(SecurityProtocol::Plaintext) {
-            let why = "services in this process have no credentials, so they need a broker whose first client \
-                 listener uses PLAINTEXT";
-            return Err(refuse(why.into(), "run the service in its own process"));
+        if !with.is_empty() && !protection.admits_services() {
+            let why = "services in this process need a broker whose first client listener uses PLAINTEXT, or one \
+                       that authenticates with SASL on its inter-broker listener";
+            return Err(refuse(why.into(), "use --secure, or run the service in its own process"));
         }
         let chosen = table.iter().zip(addresses).filter_map(|(entry, address)| {
             let (host, port) = address.or_else(|| wants_all.then(|| loopback(entry)))?;
             Some((entry, host, port))
         });
-        Ok(Self { chosen: chosen.collect(), running: Vec::new(), outcome: Ok(()) })
+        Ok(Self {
+            chosen: chosen.collect(),
+            running: Vec::new(),
+            outcome: Ok(()),
+            protection,
+            client_option: None,
+        })
     }
 
     /// Starts the services, as many at the same time as possible. Returns `false` after a failure or a signal.
@@ -99,9 +108,19 @@ impl Services {
     ) -> bool {
         let brokers: Vec<(Str, u16)> = brokers.into_iter().map(reachable).collect();
         let chosen = std::mem::take(&mut self.chosen);
+        let started =
+            self.protection.start(brokers, chosen.iter().map(|(entry, ..)| entry.name).collect()).await;
+        let Ok((brokers, securities)) = started.map_err(|failure| self.outcome = Err(failure)) else {
+            return false;
+        };
+        let scheme = securities.first().map_or("http", |security| security.scheme());
+        let trust = securities.first().into_iter().flat_map(|security| security.tls());
+        let trust: Vec<_> = trust.filter(|(key, _)| key.starts_with("ssl.truststore.")).cloned().collect();
+        let mut securities = securities.into_iter();
+
         // The services after the registry may need it at once, and a URL that cannot be predicted is known after the start.
         let batches = chosen.split_inclusive(|(entry, host, port)| {
-            entry.name == "registry" || predicted_url(host, *port).is_none()
+            entry.name == "registry" || predicted_url(scheme, host, *port).is_none()
         });
         for batch in batches {
             let (mut services, mut starting) = (self.urls(), Vec::new());
@@ -109,12 +128,13 @@ impl Services {
                 let (name, port) = (entry.name, *port);
                 let mut place = Place::new(name, host.clone(), port);
                 (place.brokers, place.services) = (brokers.clone(), services.clone());
+                place.security = securities.next();
                 starting.push((name, tokio::spawn((entry.start)(place))));
-                services.extend(predicted_url(host, port).map(|url| (name, url)));
+                services.extend(predicted_url(scheme, host, port).map(|url| (name, url)));
             }
             for (name, task) in starting {
                 tokio::select! {
-                    joined = task => self.add(name, joined.unwrap_or_else(|error| Err(error.into()))),
+                    joined = task => self.add(name, &trust, joined.unwrap_or_else(|error| Err(error.into()))),
                     () = signals.next() => return false,
                 }
             }
@@ -122,14 +142,15 @@ impl Services {
                 return false;
             }
         }
-        true
+        self.outcome = self.protection.publish(&self.urls()).map(|option| self.client_option = option);
+        self.outcome.is_ok()
     }
 
     /// Records the result of a start.
-    fn add(&mut self, name: &'static str, started: Result<Started, Error>) {
+    fn add(&mut self, name: &'static str, trust: &[(String, String)], started: Result<Started, Error>) {
         let outcome = match started {
             Ok(started) => {
-                let announced = console::announce(name, &started.url);
+                let announced = console::announce(name, &started.url, trust);
                 self.running.push(Running::watch(name, started));
                 announced
             }
@@ -154,13 +175,16 @@ impl Services {
                 ended.await.unwrap_or_else(|error| Err(error.into())).map_err(|error| failed(name, &error));
             self.outcome = self.outcome.and(stopped);
         }
+        if let Some(log) = klamm_audit::installed() {
+            log.flush().await;
+        }
         self.outcome
     }
 }
 
 /// The URL that a service on this address will have, if that is certain.
-fn predicted_url(host: &str, port: u16) -> Option<String> {
-    (host == "127.0.0.1" && port != 0).then(|| format!("http://{host}:{port}"))
+fn predicted_url(scheme: &str, host: &str, port: u16) -> Option<String> {
+    (host == "127.0.0.1" && port != 0).then(|| format!("{scheme}://{host}:{port}"))
 }
 
 fn failed(name: &str, error: &Error) -> Failure {

@@ -53,7 +53,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     if !Service::Balancer.is_configured() {
         return Ok(Service::Balancer.missing("Balancer"));
     }
-    visit.require(viewer())?;
+    visit.at(Service::Balancer).require(viewer())?;
     let target = format!("state?substates=executor&verbose=true&entries={MOVES_MAX}");
     let state = finished(call(visit, Method::GET, &target)?, "cannot read the balancer's state")?;
     let executor = &state["ExecutorState"];
@@ -67,7 +67,7 @@ pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let actions = html! {
         @if !is_running {
             (ui::primary("/balancer/plan", "Make a plan"))
-        } @else if may_change(visit, administrator()) {
+        } @else if may_change(visit.at(Service::Balancer), administrator()) {
             (change_form(visit, STOP, "/balancer").danger("Stop the plan"))
         }
     };
@@ -166,7 +166,7 @@ fn moves(moves: &[Value]) -> Table<'_, &Value> {
 }
 
 pub(super) fn stop(visit: &mut Visit<'_>) -> Result<Done, Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Balancer).require(administrator())?;
     let reply = call(visit, Method::POST, "stop_proposal_execution?")?.or_fail("cannot stop the plan")?;
     let sentence = reply["message"].as_str().unwrap_or("Asked the balancer to stop its plan.");
     Ok(Done { sentence: sentence.to_owned(), next: "/balancer".into() })

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{call, finished, loads, moves};
 use crate::fields::{Fields, encoded};
+use crate::remote::Service;
 use crate::services::json::Json as _;
 use crate::services::{administrator, change_form, may_change, page, viewer};
 use crate::ui::{self, Form, Page, Tone};
@@ -42,7 +43,7 @@ fn target(fields: &Fields, is_dry_run: bool) -> Result<String, Failure> {
 }
 
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    visit.require(viewer())?;
+    visit.at(Service::Balancer).require(viewer())?;
     let form = Form::get("/balancer/plan", visit.fields)
         .choice("Operation", "operation", &OPERATIONS, "")
         .hinted("Broker IDs", "brokers", "", "4, 5")
@@ -84,7 +85,7 @@ fn preview(visit: &Visit<'_>, plan: &Value) -> Markup {
             @for it in goals("FIXED") { (ui::badge(Tone::Good, &format!("fixes {}", it["goal"].text()))) }
             @for it in goals("VIOLATED") { (ui::badge(Tone::Warning, &format!("does not meet {}", it["goal"].text()))) }
         }
-        @if !proposals.is_empty() && may_change(visit, administrator()) {
+        @if !proposals.is_empty() && may_change(visit.at(Service::Balancer), administrator()) {
             section.card { (execution) (ui::note("The balancer plans again from the current load, so the moves can differ from this preview.")) }
         }
         (ui::section("Load after the plan", &loads(&plan["loadAfterOptimization"], Some(&plan["loadBeforeOptimization"]))))
@@ -93,7 +94,7 @@ fn preview(visit: &Visit<'_>, plan: &Value) -> Markup {
 }
 
 pub(crate) fn execute(visit: &mut Visit<'_>) -> Result<Done, Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Balancer).require(administrator())?;
     let reason = format!("by {} in the console", visit.session.login.user);
     let mut target = format!("{}&reason={}", target(visit.fields, false)?, encoded(&reason));
     if let Some(throttle) = visit.fields.number::<f64>("throttle")? {

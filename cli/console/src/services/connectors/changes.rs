@@ -83,7 +83,7 @@ pub(super) fn send(
     rest: &str,
     body: Option<&Value>,
 ) -> Result<(), Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Connect).require(administrator())?;
     let name = visit.fields.needed("name")?;
     let reply = visit.remote(Service::Connect)?.send(method, &path(name, rest), body)?;
     reply.or_fail(format!("cannot change connector {name}")).map(drop)

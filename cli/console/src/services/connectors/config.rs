@@ -78,7 +78,7 @@ pub(super) fn validation(connect: &Remote, config: &Value) -> Result<Value, Fail
 
 /// The form's configuration. The field `name` is set if the connector exists.
 fn submitted(visit: &Visit<'_>) -> Result<(Remote, Value), Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Connect).require(administrator())?;
     let (connect, name) = (visit.remote(Service::Connect)?, visit.fields.text("name"));
     let stored = if name.is_empty() { Value::Null } else { connect.get(&path(name, "/config"))? };
     Ok((connect, entered(visit.fields, &stored)?))

@@ -24,7 +24,7 @@ const OWN_GROUP: &str = "Connector";
 
 /// The first step of creating a connector.
 pub(crate) fn classes(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    visit.require(viewer())?;
+    visit.at(Service::Connect).require(viewer())?;
     let plugins = visit.remote(Service::Connect)?.get("/connector-plugins")?;
     let section = |title: &str, kind: &str| {
         let of_kind = plugins.items().iter().filter(|plugin| plugin["type"] == kind);
@@ -49,7 +49,7 @@ pub(crate) fn classes(visit: &mut Visit<'_>) -> Result<Page, Failure> {
 /// The form for the field `class`, or the configuration of the connector in the field `name`.
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     if !visit.fields.is_set("name") {
-        visit.require(administrator())?;
+        visit.at(Service::Connect).require(administrator())?;
         let (class, connect) = (visit.fields.needed("class")?, visit.remote(Service::Connect)?);
         let config = json!({"connector.class": class});
         let settings = settings(&definitions(&connect, &config)?, &config);
@@ -61,11 +61,11 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         return Ok(page.under("/connectors/new", "Connector classes").asset(FORMS_SCRIPT));
     }
     let (connector, connect) = Connector::of(visit)?;
-    if !visit.may(administrator()) {
-        visit.require(Right::on_cluster(Operation::DescribeConfigs))?;
+    if !visit.at(Service::Connect).may(administrator()) {
+        visit.at(Service::Connect).require(Right::on_cluster(Operation::DescribeConfigs))?;
     }
     let settings = settings(&definitions(&connect, connector.config())?, connector.config());
-    let body = if may_change(visit, administrator()) {
+    let body = if may_change(visit.at(Service::Connect), administrator()) {
         form(visit, &connect, &settings)
     } else {
         Table::new("Configuration", settings.iter().filter(|setting| !setting.value.is_empty()))

@@ -40,7 +40,7 @@ impl Connector {
 
     /// The connector in the field `name`, if the visitor may see it.
     fn of(visit: &Visit<'_>) -> Result<(Self, Remote), Failure> {
-        visit.require(viewer())?;
+        visit.at(Service::Connect).require(viewer())?;
         let (name, connect) = (visit.fields.needed("name")?, visit.remote(Service::Connect)?);
         let info = connect.get(&path(name, ""))?;
         // A connector that has just been created has no status yet.
@@ -144,7 +144,7 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     if !Service::Connect.is_configured() {
         return Ok(Service::Connect.missing("Connectors"));
     }
-    visit.require(viewer())?;
+    visit.at(Service::Connect).require(viewer())?;
     let mut connectors = Connector::all(&visit.remote(Service::Connect)?)?;
     connectors.retain(|it| matches_filter(visit, &it.name) || matches_filter(visit, it.class()));
     let sampled = visit.sampled().ok();
@@ -167,13 +167,13 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         .or_empty("No connectors", "A connector copies records between Kafka and another system.")
         .paged(visit.fields);
     let filter = Form::get("/connectors", visit.fields).filter("Filter connectors", "q").toolbar();
-    let actions = html! { @if may_change(visit, administrator()) { (ui::primary("/connectors/new", "Create connector")) } };
+    let actions = html! { @if may_change(visit.at(Service::Connect), administrator()) { (ui::primary("/connectors/new", "Create connector")) } };
     Ok(page("Connectors", html! { (filter) (table) }).actions(actions))
 }
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let (connector, connect) = Connector::of(visit)?;
-    let (name, may_change) = (&*connector.name, may_change(visit, administrator()));
+    let (name, may_change) = (&*connector.name, may_change(visit.at(Service::Connect), administrator()));
     let used = connect.get(&path(name, "/topics")).unwrap_or_default();
     let topics: Vec<&str> = used[name]["topics"].texts().collect();
     let mut facts = vec![

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::changes::{confirmed, send};
 use super::{Connector, href, path};
+use crate::remote::Service;
 use crate::services::json::Json as _;
 use crate::services::{administrator, change_form, headline, may_change};
 use crate::ui::{self, Page, Table};
@@ -29,7 +30,8 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         table.text("Source partition", |it| json(&it["partition"])).text("Offset", |it| json(&it["offset"]))
     };
     let table = table.or_empty("No offsets", "The connector has not committed any yet.").paged(visit.fields);
-    let (may_change, is_stopped) = (may_change(visit, administrator()), connector.own_state() == "STOPPED");
+    let (may_change, is_stopped) =
+        (may_change(visit.at(Service::Connect), administrator()), connector.own_state() == "STOPPED");
     if !(may_change && is_stopped) {
         let body = html! { (table) @if may_change { (ui::note("To change or reset offsets, stop the connector first.")) } };
         return Ok(connector.page("Offsets", body));

@@ -77,7 +77,8 @@ fn read<T>(
     if !service.is_configured() {
         return Vec::new();
     }
-    let result = visit.require(viewer()).and_then(|()| read(&visit.remote(service)?.within(TIMEOUT)));
+    let result =
+        visit.at(service).require(viewer()).and_then(|()| read(&visit.remote(service)?.within(TIMEOUT)));
     result.unwrap_or_else(|failure| {
         problems.push(format!("{what} are not shown, because {}: {}", failure.what, failure.why));
         Vec::new()

@@ -29,9 +29,10 @@ pub(crate) fn edit(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let latest = subject.as_ref().map(|subject| subject.version(None)).transpose()?.unwrap_or_default();
     let form = change_form(visit, REGISTER, &format!("/schema/edit{}", visit.fields.with(&[])));
     let (form, may_register) = match &subject {
-        Some(Subject { name, .. }) => {
-            (form.hidden("subject", name), may_change(visit, right_to_register(visit, name)))
-        }
+        Some(Subject { name, .. }) => (
+            form.hidden("subject", name),
+            may_change(visit.at(Service::Registry), right_to_register(visit, name)),
+        ),
         None => (form.needed("Subject, such as orders-value", "subject", ""), !visit.console.is_read_only),
     };
     let references = if latest["references"].items().is_empty() {
@@ -110,7 +111,7 @@ fn verdict(visit: &Visit<'_>) -> Result<Markup, Failure> {
 }
 
 pub(crate) fn register(visit: &mut Visit<'_>) -> Result<Done, Failure> {
-    visit.require(right_to_register(visit, visit.fields.needed("subject")?))?;
+    visit.at(Service::Registry).require(right_to_register(visit, visit.fields.needed("subject")?))?;
     let (subject, request) = (Subject::of(visit)?, request(visit.fields)?);
     let reply = subject.registry.send(Method::POST, &subject.versions_path(), Some(&request))?;
     let id = &reply.or_fail("the schema was not registered")?["id"];
@@ -121,7 +122,7 @@ pub(crate) fn register(visit: &mut Visit<'_>) -> Result<Done, Failure> {
 }
 
 pub(super) fn level_panel(visit: &Visit<'_>, subject: &str, level: &str) -> Option<Markup> {
-    may_change(visit, administrator()).then(|| {
+    may_change(visit.at(Service::Registry), administrator()).then(|| {
         let form = change_form(visit, SET_LEVEL, &href("", subject))
             .hidden("subject", subject)
             .choice("Level", "level", &LEVELS.map(|level| (level, level)), level)
@@ -131,7 +132,7 @@ pub(super) fn level_panel(visit: &Visit<'_>, subject: &str, level: &str) -> Opti
 }
 
 pub(crate) fn set_level(visit: &mut Visit<'_>) -> Result<Done, Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Registry).require(administrator())?;
     let (Subject { name, registry }, level) = (Subject::of(visit)?, visit.fields.needed("level")?);
     let (path, config) = (format!("/config/{}", encoded(name)), json!({"compatibility": level}));
     registry.send(Method::PUT, &path, Some(&config))?.or_fail("the level was not changed")?;

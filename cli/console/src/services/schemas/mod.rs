@@ -28,7 +28,7 @@ fn topic_of(subject: &str) -> Option<&str> {
 /// The right on a subject's topic, if the visitor has it. Otherwise `general`, which covers all subjects.
 fn right(visit: &Visit<'_>, subject: &str, on_topic: Operation, general: Right) -> Right {
     let own = topic_of(subject).map(|topic| Right(on_topic, ResourceType::Topic, topic.into()));
-    own.filter(|own| visit.may(own.clone())).unwrap_or(general)
+    own.filter(|own| visit.at(Service::Registry).may(own.clone())).unwrap_or(general)
 }
 
 fn right_to_register(visit: &Visit<'_>, subject: &str) -> Right {
@@ -45,7 +45,7 @@ impl<'a> Subject<'a> {
     /// The subject in the field `subject`.
     fn of(visit: &Visit<'a>) -> Result<Self, Failure> {
         let name = visit.fields.needed("subject")?;
-        visit.require(right(visit, name, Operation::Describe, viewer()))?;
+        visit.at(Service::Registry).require(right(visit, name, Operation::Describe, viewer()))?;
         Ok(Self { name, registry: visit.remote(Service::Registry)? })
     }
 
@@ -71,7 +71,7 @@ impl<'a> Subject<'a> {
     }
 
     fn page(&self, visit: &Visit<'_>, tab: &str, body: Markup) -> Page {
-        let may_register = may_change(visit, right_to_register(visit, self.name));
+        let may_register = may_change(visit.at(Service::Registry), right_to_register(visit, self.name));
         let tabs = [
             (href("", self.name), "Versions"),
             (href("/differences", self.name), "Differences"),
@@ -107,10 +107,12 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let registry = visit.remote(Service::Registry)?;
     let names = registry.get("/subjects")?;
     let mut subjects: Vec<&str> = names.texts().filter(|name| matches_filter(visit, name)).collect();
-    if !visit.may(viewer()) {
+    if !visit.at(Service::Registry).may(viewer()) {
         let right =
             |subject: &str| topic_of(subject).map(|topic| Right::describe(ResourceType::Topic, topic));
-        let granted = visit.granted(subjects.iter().filter_map(|subject| right(subject)).collect());
+        let granted = visit
+            .at(Service::Registry)
+            .granted(subjects.iter().filter_map(|subject| right(subject)).collect());
         subjects.retain(|subject| right(subject).is_some_and(|right| granted.contains(&right)));
     }
     // A registry may cut this list short, which leaves some details unknown.

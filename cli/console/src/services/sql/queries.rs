@@ -39,7 +39,7 @@ fn lag(query: &Value, sampled: Option<&Sampled>) -> Option<i64> {
 }
 
 pub(crate) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    visit.require(viewer())?;
+    visit.at(Service::Sql).require(viewer())?;
     let mut queries = all(&visit.remote(Service::Sql)?)?;
     queries.retain(|query| matches_filter(visit, query["id"].text()));
     let sampled = visit.sampled().ok();
@@ -67,11 +67,11 @@ pub(crate) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
 }
 
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    visit.require(viewer())?;
+    visit.at(Service::Sql).require(viewer())?;
     let id = visit.fields.needed("id")?;
     let results = ask(&visit.remote(Service::Sql)?, &format!("EXPLAIN {};", quoted(id)))?;
     let (query, sampled) = (&results[0]["queryDescription"], visit.sampled().ok());
-    let (state, may_change) = (query["state"].text(), may_change(visit, administrator()));
+    let (state, may_change) = (query["state"].text(), may_change(visit.at(Service::Sql), administrator()));
     let form = |verb: &str| change_form(visit, CONTROL, &href(id)).hidden("id", id).hidden("verb", verb);
     let termination = html! {
         (ui::note("A terminated query cannot be resumed, and its state is deleted. Its stream or table stays."))
@@ -136,7 +136,7 @@ pub(super) fn description(query: &Value) -> Markup {
 }
 
 pub(crate) fn control(visit: &mut Visit<'_>) -> Result<Done, Failure> {
-    visit.require(administrator())?;
+    visit.at(Service::Sql).require(administrator())?;
     let (id, verb) = (visit.fields.needed("id")?, visit.fields.text("verb"));
     let refuse = |why| Err(Failure::new(Exit::Usage, "nothing was changed", why));
     let (done, next) = match verb {

@@ -154,10 +154,11 @@ fn execute(visit: &Visit<'_>, events: &mut String) -> Result<Option<rows::Query>
             Effect::Changes if visit.console.is_read_only => {
                 return Err(Failure::new(Exit::Failure, "nothing was run", "the console is read-only"));
             }
-            Effect::Changes => visit.require(administrator())?,
-            Effect::Describes(operation) => {
-                visit.require(viewer()).and(visit.require(Right::on_cluster(operation)))?
-            }
+            Effect::Changes => visit.at(Service::Sql).require(administrator())?,
+            Effect::Describes(operation) => visit
+                .at(Service::Sql)
+                .require(viewer())
+                .and(visit.at(Service::Sql).require(Right::on_cluster(operation)))?,
             // Its stream may not exist yet.
             Effect::Selects { .. } | Effect::Prints(_) => {}
         }
@@ -188,14 +189,16 @@ fn execute(visit: &Visit<'_>, events: &mut String) -> Result<Option<rows::Query>
 }
 
 fn require_read(visit: &Visit<'_>, server: &Remote, effect: &Effect) -> Result<(), Failure> {
-    let read = |topic: &str| visit.require(Right(Operation::Read, ResourceType::Topic, topic.into()));
+    let read = |topic: &str| {
+        visit.at(Service::Sql).require(Right(Operation::Read, ResourceType::Topic, topic.into()))
+    };
     match effect {
         Effect::Selects { sources, .. } => {
             let all = sources::all(server)?;
             sources.iter().try_for_each(|name| match all.iter().find(|source| source["name"] == **name) {
                 Some(source) => read(source["topic"].text()),
                 // The server's error has a position, but it also suggests names.
-                None if visit.may(administrator()) => Ok(()),
+                None if visit.at(Service::Sql).may(administrator()) => Ok(()),
                 None => {
                     Err(Failure::new(Exit::Usage, "the query has failed", format!("{name} does not exist")))
                 }

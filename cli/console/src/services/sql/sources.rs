@@ -26,7 +26,7 @@ pub(super) fn all(server: &Remote) -> Result<Vec<Value>, Failure> {
 pub(super) fn visible(visit: &Visit<'_>) -> Result<Vec<Value>, Failure> {
     let mut sources = all(&visit.remote(Service::Sql)?)?;
     let right = |source: &Value| Right::describe(ResourceType::Topic, source["topic"].text());
-    let granted = visit.granted(sources.iter().map(right).collect());
+    let granted = visit.at(Service::Sql).granted(sources.iter().map(right).collect());
     sources.retain(|source| granted.contains(&right(source)));
     Ok(sources)
 }
@@ -71,8 +71,8 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let source = &results[0]["sourceDescription"];
     let select = editor_href(&format!("SELECT * FROM {} EMIT CHANGES;", quote_name(name)));
     let actions = html! { (flow::button(source["topic"].text())) (ui::primary(&select, "Query")) };
-    let page =
-        page(name, description(source, visit.may(viewer()))).under("/sql/sources", "Streams and tables");
+    let page = page(name, description(source, visit.at(Service::Sql).may(viewer())))
+        .under("/sql/sources", "Streams and tables");
     Ok(page.badge(ui::Tone::Neutral, &source["type"].text().to_lowercase()).actions(actions))
 }
 

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use clap::Args;
 use klamm_cli_common::exit::{Exit, Failure};
 use klamm_cli_common::logging::say;
-use klamm_cli_common::properties::Properties;
 use klamm_cli_common::schemas::URL_KEY;
+use klamm_cli_common::service_profile;
 use klamm_net_client::config::secrets::shown_key;
 use klamm_schema_client::{Settings, path_segment};
 use klamm_service::http::header::WARNING;
@@ -42,8 +42,12 @@ impl ApiOptions {
     /// The keys of authentication are those of a registry client.
     pub(super) fn api(&self) -> Result<Api, Failure> {
         let invalid = |why: &str| Failure::new(Exit::Usage, "cannot use the Connect worker", why);
-        let file = self.command_config.as_deref().map(Properties::read).transpose()?.unwrap_or_default();
         let variable = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
+        let file = service_profile::properties(
+            "connect",
+            self.command_config.as_deref(),
+            self.url.as_deref().or(variable.as_deref()),
+        )?;
         let url = self.url.as_deref().or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL);
         let plain = Settings::new(url)
             .map_err(|_| invalid("a URL must have the form http[s]://HOST[:PORT][/PATH]"))?;
