@@ -47,3 +47,6 @@ pub mod travel;
 pub mod waivers;
 pub mod workload;
 pub mod world;
+
+#[doc(hidden)]
+pub use authorization::services as permissions;

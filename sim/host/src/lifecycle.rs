@@ -36,7 +36,9 @@ impl Host {
         for (index, store) in slot.stores.iter_mut().enumerate() {
             instance.task = index;
             let (create, rng) = (&slot.process.create, Rng::new(slot.random.bits()));
-            let task = match panics::catch(|| create(instance.clone(), rng, now, store)) {
+            let task = match panics::catch(|| {
+                create(instance.clone(), rng, now, store, slot.process.access.clone())
+            }) {
                 Ok(task) => task,
                 Err(message) => return self.abort(stage, process, format!("panics: {message}")),
             };

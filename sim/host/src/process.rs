@@ -3,6 +3,8 @@
 use std::any::Any;
 use std::fmt;
 
+use klamm_service::access::{AccessConfig, Guarded, parse_authorization};
+use klamm_service::http::header::AUTHORIZATION;
 use klamm_service::{
     CallError, Caller, Cx, Effect, Environment, ExchangeId, Input, Instance, MemoryStore, Metrics, Now,
     RequestHead, Rng, Route, Service, Str, Timestamp,
@@ -21,7 +23,7 @@ pub fn url(process: &str) -> String {
     format!("http://{process}:{PORT}")
 }
 
-type Create = dyn Fn(Instance, Rng, Now, &mut MemoryStore) -> Box<dyn Task>;
+type Create = dyn Fn(Instance, Rng, Now, &mut MemoryStore, Option<AccessConfig>) -> Box<dyn Task>;
 type Authenticate = dyn Fn(&RequestHead) -> Option<Caller>;
 
 /// A process to be simulated. A supervisor restarts it whenever it ends, unless it halts by itself without a failure.
@@ -30,6 +32,7 @@ pub struct Process {
     pub(crate) create: Box<Create>,
     pub(crate) route: fn(&RequestHead, usize) -> Route,
     pub(crate) authenticate: Option<Box<Authenticate>>,
+    pub(crate) access: Option<AccessConfig>,
     pub(crate) tasks: usize,
     pub(crate) start: Time,
     pub(crate) pause: Option<Pause>,
@@ -69,9 +72,10 @@ impl Process {
     {
         let model = model.clone();
         let create =
-            move |instance: Instance, rng: Rng, now: Now, store: &mut MemoryStore| -> Box<dyn Task> {
+            move |instance: Instance, rng: Rng, now: Now, store: &mut MemoryStore, access| -> Box<dyn Task> {
                 let mut environment = Environment::new(instance, rng);
                 let service = create(&mut environment.cx(now, store));
+                let service = Guarded::new(&mut environment.cx(now, store), access, service);
                 Box::new(TypedTask { service, environment, model: model.clone() })
             };
         Self {
@@ -79,6 +83,7 @@ impl Process {
             create: Box::new(create),
             route: S::route,
             authenticate: None,
+            access: None,
             tasks: 1,
             start: Time::default(),
             pause: None,
@@ -105,6 +110,18 @@ impl Process {
     #[must_use]
     pub fn authenticating(self, authenticate: impl Fn(&RequestHead) -> Option<Caller> + 'static) -> Self {
         Self { authenticate: Some(Box::new(authenticate)), ..self }
+    }
+
+    /// Puts the service behind a gate, as `authentication.method=CLUSTER` does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn guarded(self, access: AccessConfig) -> Self {
+        Self { access: Some(access), ..self }.authenticating(|head| {
+            let mut caller = Caller::default();
+            caller.proof = head.headers.get(AUTHORIZATION).and_then(parse_authorization);
+            caller.address = Some(std::net::Ipv4Addr::LOCALHOST.into());
+            Some(caller)
+        })
     }
 
     /// Starts for the first time at this time, or when the faults end if that is earlier.

@@ -4,6 +4,14 @@
 
 #![forbid(unsafe_code)]
 
+#[cfg(all(
+    feature = "registry",
+    feature = "rest",
+    feature = "connect",
+    feature = "sql",
+    feature = "balancer"
+))]
+mod access;
 mod admin;
 mod built_in;
 #[cfg(feature = "connect")]
@@ -105,5 +113,13 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         built_in(resources::Resources),
         #[cfg(feature = "connect")]
         built_in(tables::Tables),
+        #[cfg(all(
+            feature = "registry",
+            feature = "rest",
+            feature = "connect",
+            feature = "sql",
+            feature = "balancer"
+        ))]
+        built_in(access::Access),
     ]
 }

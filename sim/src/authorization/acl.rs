@@ -208,8 +208,11 @@ impl Rights<'_> {
             Op::DescribeConfigs => &[Op::DescribeConfigs, Op::AlterConfigs],
             _ => &[operation],
         };
-        !self.on(kind, name).any(|acl| self.says(acl, DENY, &[operation]))
-            && self.on(kind, name).any(|acl| self.says(acl, ALLOW, implying))
+        !self.denies(operation, kind, name) && self.on(kind, name).any(|acl| self.says(acl, ALLOW, implying))
+    }
+
+    pub(crate) fn denies(&self, operation: Op, kind: Kind, name: &str) -> bool {
+        self.on(kind, name).any(|acl| self.says(acl, DENY, &[operation]))
     }
 
     pub(crate) fn allows_on_cluster(&self, operation: Op) -> bool {

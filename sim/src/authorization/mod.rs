@@ -8,6 +8,7 @@
 //! | [`requests`], [`responses`] | the messages of each API, to and from one common form |
 //! | [`judge`] | compares a response with the rules |
 //! | [`model`] | the ACLs, quotas and users that operators requested, by metadata offset |
+//! | [`services`] | the permissions of services, for workloads |
 //! | [`images`] | equal metadata at equal offsets |
 //! | [`branch`], [`copy`] | every API, sent to a copy of a running node |
 //!
@@ -26,5 +27,6 @@ mod node_tests;
 pub(crate) mod requests;
 pub(crate) mod responses;
 pub(crate) mod rules;
+pub mod services;
 #[cfg(test)]
 mod tests;

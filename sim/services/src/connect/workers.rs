@@ -123,6 +123,10 @@ impl Service for Watched {
         self.0.metrics(into);
     }
 
+    fn access(&self, request: &RequestHead) -> Option<klamm_service::access::RouteAccess> {
+        self.0.access(request)
+    }
+
     fn route(request: &RequestHead, tasks: usize) -> Route {
         Worker::route(request, tasks)
     }
