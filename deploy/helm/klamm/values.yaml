@@ -30,12 +30,20 @@ tls:
   enabled: false
   # A Secret with tls.crt, tls.key and ca.crt. Without it, the chart generates a CA and a certificate.
   existingSecret: ""
+  # The same for the HTTPS listeners of the services.
+  servicesSecret: ""
 
 sasl:
-  # Also enables ACLs. The user `admin` is a super user; create SCRAM users for applications.
+  # Also enables ACLs and the audit log, for the services too. The user `admin` is a super user; create SCRAM users for applications.
   enabled: false
   # A Secret with the key admin-password. Without it, the chart generates a password.
   existingSecret: ""
+
+networkPolicy:
+  # Only nodes may reach the controller and inter-broker ports.
+  enabled: true
+  # NetworkPolicy peers that may reach the other ports, monitoring included. Without any, all may.
+  clients: []
 
 rollout:
   # How long a terminating node keeps running while it is not safe to stop. Kubernetes then stops it anyway.
@@ -72,7 +80,7 @@ securityContext:
   capabilities: {drop: [ALL]}
 
 # `config` has the keys of the service's properties file. `existingSecret` names a Secret whose keys become environment variables,
-# such as SCHEMA_REGISTRY_KAFKASTORE_SASL_JAAS_CONFIG; with SASL, it is required.
+# such as SCHEMA_REGISTRY_KAFKASTORE_SASL_JAAS_CONFIG. Without it, the chart creates the service's Kafka user.
 services:
   registry: &service
     enabled: false

@@ -90,6 +90,8 @@ def answer(query: bytes, known: dict[str, list[str]]) -> bytes:
         labels.append(query[at + 1:at + 1 + query[at]].decode().lower())
         at += 1 + query[at]
     addresses = known.get(".".join(labels[:-3]), []) if labels[-3:] == SUFFIX else []
+    if labels[2:] == ["pod", *SUFFIX[1:]] and labels[0].replace("-", "").isdigit():
+        addresses = [labels[0].replace("-", ".")]
     flags = 0x8580 if addresses else 0x8583
     if query[at + 1:at + 3] != b"\0\1":
         addresses = []

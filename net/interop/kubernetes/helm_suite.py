@@ -68,7 +68,7 @@ def wrong_values():
         ({"replicas": 2}, "controllers must not exceed replicas"),
         ({"config": {"listeners": "PLAINTEXT://:1"}}, "config.listeners is set by the chart"),
         ({"tls": {"existingSecret": "mine"}}, "has no effect without tls.enabled"),
-        ({"sasl": {"enabled": True}, "services": {"sql": {"enabled": True}}}, "services.sql.existingSecret"),
+        ({"tls": {"servicesSecret": "mine"}}, "has no effect without tls.enabled"),
     ]:
         true(reason in deploy("wrong", code=1, **values).stderr, f"{values} is refused with {reason!r}")
     equal(pods("wrong"), {}, "the Pods")
@@ -158,6 +158,33 @@ def services():
     shown = cluster().run(adopted(PROGRAM), "sql", "--url", "http://all-klamm-sql.default.svc.cluster.local:8088", "-o", "csv", "-e", statement)
     equal(shown.stdout.split()[-2:], ["N", "7"], "the rows, which need the registry")
     uninstall("all")
+
+
+@check("secured-services", limit=1200)
+def secured_services():
+    chosen = {name: {"enabled": True, "replicas": 2 if name in ("registry", "connect") else 1, "resources": {"requests": None}} for name in SERVICES}
+    deploy("team", replicas=1, controllers=1, tls={"enabled": True}, sasl={"enabled": True}, console={"enabled": True}, services=chosen)
+    for name in SERVICES:
+        cluster().kubectl("rollout", "status", f"deployment/team-klamm-{name}", "--timeout=5m")
+    cluster().kubectl("exec", "team-klamm-0", "--", "bash", "-c", "echo secret | klamm user add shop --role owner:shop")
+    authority = cluster().kubectl("get", "secret", "team-klamm-tls", "-o", 'go-template={{index .data "ca.crt" | base64decode}}')
+
+    def status(address, *arguments):
+        return cluster().run("curl", "-sS", "--noproxy", "*", "--cacert", cluster().write("ca.pem", authority), "-o", "response", "-w", "%{http_code}",
+                             "-H", "Content-Type: application/json", f"https://{address}", *arguments).stdout
+
+    for name, port in zip(SERVICES, [8081, 8082, 8083, 8088, 9090]):
+        equal(status(f"team-klamm-{name}.default.svc.cluster.local:{port}/"), "401", f"{name} without credentials")
+    for name, pod in pods("team").items():
+        host = pod["status"]["podIP"].replace(".", "-") + ".default.pod.cluster.local"
+        for team, expected in [("shop", "200"), ("payroll", "403")] if "registry" in name else []:
+            equal(status(f"{host}:8081/subjects/{team}-{name}/versions", "-u", "shop:secret", "-d", json.dumps({"schema": '"int"'})), expected, name)
+    statements = """CREATE STREAM shop_s (n INT) WITH (KAFKA_TOPIC='shop-s', PARTITIONS=1, VALUE_FORMAT='AVRO'); INSERT INTO shop_s VALUES (7);
+        CREATE SOURCE CONNECTOR `shop-users` WITH ('connector.class'='Datagen', 'quickstart'='users', 'kafka.topic'='shop-users', 'iterations'='1');"""
+    equal(status("team-klamm-sql.default.svc.cluster.local:8088/ksql", "-u", "shop:secret", "-d", json.dumps({"ksql": statements})), "200", "SQL")
+    cluster().wait(lambda: "subject:payroll" in cluster().kubectl("exec", "team-klamm-0", "--", "klamm", "consume", "_klamm_audit", "-s", "-e"),
+                   "the denial is in the audit log")
+    uninstall("team")
 
 
 if __name__ == "__main__":

@@ -73,7 +73,7 @@ affinity:
 {{- end }}
 {{- end }}
 
-{{/* What their containers share. Each has a port named `http`. */}}
+{{/* What their containers share. */}}
 {{- define "klamm.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -14,6 +14,9 @@
 {{- $_ := set $defaults (print $topic ".replication.factor") $factor -}}
 {{- $_ := set $defaults (print $topic ".min.isr") (min 2 $factor) -}}
 {{- end -}}
+{{- if .Values.sasl.enabled -}}
+{{- $_ := set $defaults "klamm.audit.topic" "_klamm_audit" -}}
+{{- end -}}
 config.providers=env
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 cluster.id={{ .Values.clusterId | default (printf "%s/%s" .Release.Namespace $name | sha256sum | trunc 21 | printf "%sA") }}

@@ -10,4 +10,9 @@ data:
     {{- include "klamm.server.properties" . | nindent 4 }}
   client.properties: |
     {{- include "klamm.client.properties" . | nindent 4 }}
+  {{- range $file, $prefix := dict "registry" "schema.registry." "services" "" }}
+  {{ $file }}.properties: |
+    {{ $prefix }}ssl.truststore.type=PEM
+    {{ $prefix }}ssl.truststore.location=/etc/klamm-services-ca/ca.crt
+  {{- end }}
   {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}

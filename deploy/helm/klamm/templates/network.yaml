@@ -48,4 +48,12 @@ spec:
       {{- include "klamm.selector" (list . "") | nindent 6 }}
   podMetricsEndpoints:
     - {port: http, path: /metrics}
+    {{- if and .Values.tls.enabled (include "klamm.urls" . | fromJson) }}
+    - port: https
+      path: /metrics
+      scheme: https
+      tlsConfig:
+        serverName: any.{{ .Release.Namespace }}.pod.{{ .Values.clusterDomain }}
+        ca: {secret: {name: {{ include "klamm.servicesSecret" . | quote }}, key: ca.crt}}
+    {{- end }}
 {{- end }}

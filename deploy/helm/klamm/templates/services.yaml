@@ -1,28 +1,12 @@
-{{- $ports := dict "registry" 8081 "rest" 8082 "connect" 8083 "sql" 8088 "balancer" 9090 }}
-{{- /* The prefixes of each service's Kafka client properties. */}}
-{{- $clients := dict "registry" (list "kafkastore.") "rest" (list "client.") "connect" (list "" "producer." "consumer." "admin.") "sql" (list "") "balancer" (list "") }}
-{{- $urls := dict }}
-{{- range $name, $service := .Values.services }}
-{{- if $service.enabled }}
-{{- $scheme := get $service.config "listeners" | hasPrefix "https" | ternary "https" "http" }}
-{{- $_ := set $urls $name (printf "%s://%s-%s.%s.svc.%s:%d" $scheme (include "klamm.name" $) $name $.Release.Namespace $.Values.clusterDomain (get $ports $name)) }}
-{{- end }}
-{{- end }}
-
+{{- $urls := include "klamm.urls" . | fromJson }}
 {{- range $name, $url := $urls }}
 {{- $service := get $.Values.services $name }}
-{{- $port := get $ports $name }}
+{{- $port := splitList ":" $url | last | int }}
+{{- $hasLogin := and $.Values.sasl.enabled (not $service.existingSecret) }}
 {{- $scheme := (urlParse $url).scheme }}
 {{- $config := dict "config.providers" "env" "config.providers.env.class" "org.apache.kafka.common.config.provider.EnvVarConfigProvider" "config.providers.env.param.allowlist.pattern" "POD_IP" }}
 {{- $_ := set $config "listeners" (printf "http://0.0.0.0:%d" $port) }}
 {{- $_ := set $config "advertised.listeners" (printf "%s://${env:POD_IP}:%d" $scheme $port) }}
-{{- range $prefix := get $clients $name }}
-{{- $_ := set $config (print $prefix "security.protocol") (include "klamm.protocol" $) }}
-{{- if $.Values.tls.enabled }}
-{{- $_ := set $config (print $prefix "ssl.truststore.type") "PEM" }}
-{{- $_ := set $config (print $prefix "ssl.truststore.location") "/etc/klamm-ca/ca.crt" }}
-{{- end }}
-{{- end }}
 {{- if eq $name "connect" }}
 {{- $group := get $service.config "group.id" | default "connect-cluster" }}
 {{- $_ := set $config "group.id" $group }}
@@ -38,7 +22,7 @@
 {{- range $key, $value := get $links $name | default dict }}
 {{- if $value }}{{ $_ := set $config $key $value }}{{ end }}
 {{- end }}
-{{- $properties := include "klamm.properties" (mergeOverwrite $config $service.config) | trim }}
+{{- $properties := include "klamm.properties" (mergeOverwrite $config (include "klamm.serviceSecurity" (list $ $name) | fromJson) $service.config) | trim }}
 {{- $metadata := include "klamm.metadata" (list $ (print "-" $name) $name) }}
 {{- $selector := include "klamm.selector" (list $ $name) }}
 ---
@@ -49,6 +33,9 @@ metadata:
 data:
   service.properties: |
     {{- $properties | nindent 4 }}
+  client.properties: |
+    {{- include "klamm.client.properties" $ | nindent 4 }}
+  {{- ($.Files.Glob "files/start-service").AsConfig | nindent 2 }}
 ---
 apiVersion: v1
 kind: Service
@@ -76,13 +63,39 @@ spec:
       annotations:
         checksum/config: {{ sha256sum $properties }}
         prometheus.io/scrape: "true"
+        prometheus.io/scheme: {{ $scheme }}
         prometheus.io/port: {{ $port | quote }}
     spec:
       {{- include "klamm.pod" (list $ $name) | nindent 6 }}
+      {{- if $hasLogin }}
+      # Only this container has the administrator's password. It is repeated until the cluster is up.
+      initContainers:
+        - name: user
+          {{- include "klamm.container" $ | nindent 10 }}
+          command:
+            - bash
+            - -c
+            - |
+              klamm user add klamm-{{ $name }} --role service:{{ $name }} --password-file /etc/klamm-login/password &&
+                echo "$ADMIN_PASSWORD" | klamm user add admin
+          resources: {{ toJson $service.resources }}
+          env:
+            - {name: KLAMM_BOOTSTRAP_SERVER, value: {{ include "klamm.bootstrap" $ | quote }}}
+            - {name: KLAMM_COMMAND_CONFIG, value: /etc/klamm/client.properties}
+            - name: ADMIN_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ include "klamm.saslSecret" $ | quote }}, key: admin-password}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/klamm}
+            - {name: klamm-login, mountPath: /etc/klamm-login}
+            {{- if $.Values.tls.enabled }}
+            - {name: ca, mountPath: /etc/klamm-ca}
+            {{- end }}
+      {{- end }}
       containers:
         - name: {{ $name }}
           {{- include "klamm.container" $ | nindent 10 }}
-          args: [{{ $name }}, serve, --config, /etc/klamm/service.properties, --config-from-env, --bootstrap-server, {{ include "klamm.bootstrap" $ | quote }}]
+          command: [bash, /etc/klamm/start-service]
+          args: [{{ $name }}, serve, --bootstrap-server, {{ include "klamm.bootstrap" $ | quote }}]
           resources: {{ toJson $service.resources }}
           env:
             - name: POD_IP
@@ -92,14 +105,19 @@ spec:
             - secretRef: {name: {{ quote . }}}
           {{- end }}
           ports:
-            - {name: http, containerPort: {{ $port }}}
-          livenessProbe: {httpGet: {path: /healthz, port: http, scheme: {{ upper $scheme }}}, timeoutSeconds: 10, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: http, scheme: {{ upper $scheme }}}, timeoutSeconds: 5, periodSeconds: 2}
+            - {name: {{ $scheme }}, containerPort: {{ $port }}}
+          livenessProbe: {httpGet: {path: /healthz, port: {{ $port }}, scheme: {{ upper $scheme }}}, timeoutSeconds: 10, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: {{ $port }}, scheme: {{ upper $scheme }}}, timeoutSeconds: 5, periodSeconds: 2}
           volumeMounts:
             - {name: config, mountPath: /etc/klamm}
             - {name: state, mountPath: /var/lib/klamm}
             - {name: tmp, mountPath: /tmp}
+            - {name: klamm-run, mountPath: /run/klamm}
+            {{- if $hasLogin }}
+            - {name: klamm-login, mountPath: /etc/klamm-login}
+            {{- end }}
             {{- if $.Values.tls.enabled }}
+            - {name: klamm-tls, mountPath: /etc/klamm-tls}
             - {name: ca, mountPath: /etc/klamm-ca}
             {{- end }}
             {{- range $service.volumeMounts }}
@@ -110,7 +128,12 @@ spec:
         # All state is in topics. This holds copies of it.
         - {name: state, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
+        - {name: klamm-run, emptyDir: {medium: Memory}}
+        {{- if $hasLogin }}
+        - {name: klamm-login, secret: {secretName: {{ include "klamm.name" $ }}-{{ $name }}-login}}
+        {{- end }}
         {{- if $.Values.tls.enabled }}
+        - {name: klamm-tls, secret: {secretName: {{ include "klamm.servicesSecret" $ | quote }}}}
         - {name: ca, secret: {secretName: {{ include "klamm.tlsSecret" $ | quote }}, items: [{key: ca.crt, path: ca.crt}]}}
         {{- end }}
         {{- range $service.volumes }}

@@ -1,4 +1,5 @@
 {{- $name := include "klamm.name" . -}}
+{{- $urls := .Values.console.enabled | ternary (include "klamm.urls" . | fromJson) dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,6 +30,20 @@ spec:
         - name: klamm
           {{- include "klamm.container" . | nindent 10 }}
           command: [bash, /etc/klamm/start]
+          {{- with $urls }}
+          args:
+            {{- range $service, $option := dict "registry" "schema-registry" "connect" "connect-url" "sql" "sql-url" "balancer" "balancer-url" }}
+            {{- with get $urls $service }}
+            - --{{ $option }}={{ . }}
+            {{- end }}
+            {{- end }}
+            {{- if $.Values.tls.enabled }}
+            - --services-config=/etc/klamm/services.properties
+            {{- if get . "registry" | hasPrefix "https" }}
+            - --schema-registry-config=/etc/klamm/registry.properties
+            {{- end }}
+            {{- end }}
+          {{- end }}
           resources: {{ toJson .Values.resources }}
           env:
             - name: POD_NAME
@@ -70,7 +85,13 @@ spec:
             {{- if .Values.tls.enabled }}
             - {name: ca, mountPath: /etc/klamm-ca}
             {{- end }}
+            {{- if and .Values.tls.enabled $urls }}
+            - {name: services-ca, mountPath: /etc/klamm-services-ca}
+            {{- end }}
       volumes:
+        {{- if and .Values.tls.enabled $urls }}
+        - {name: services-ca, secret: {secretName: {{ include "klamm.servicesSecret" . | quote }}, items: [{key: ca.crt, path: ca.crt}]}}
+        {{- end }}
         - {name: config, configMap: {name: {{ $name }}}}
         {{- if .Values.tls.enabled }}
         - {name: ca, secret: {secretName: {{ include "klamm.tlsSecret" . | quote }}, items: [{key: ca.crt, path: ca.crt}]}}

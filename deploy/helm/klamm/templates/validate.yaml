@@ -27,8 +27,9 @@
 {{- fail (printf "the nodes use %s, and restarted nodes could not reach the others: uninstall the release, which keeps the volumes, and install it again" $protocol) }}
 {{- end }}
 
-{{- range $name, $service := .Values.services }}
-{{- if and $service.enabled $.Values.sasl.enabled (not $service.existingSecret) }}
-{{- fail (printf "with SASL, services.%s.existingSecret must hold the service's own credentials" $name) }}
+{{- if and .Values.tls.servicesSecret (not .Values.tls.enabled) }}
+{{- fail "tls.servicesSecret has no effect without tls.enabled=true" }}
 {{- end }}
+{{- if and .Values.networkPolicy.clients (not .Values.networkPolicy.enabled) }}
+{{- fail "networkPolicy.clients has no effect without networkPolicy.enabled=true" }}
 {{- end }}
