@@ -26,6 +26,7 @@ mod profiles;
 mod properties;
 mod records;
 mod reports;
+mod routes;
 mod scrub;
 mod security;
 mod security_settings;

@@ -119,6 +119,7 @@ fn of_service(service: &str) -> Grants {
         _ => [
             within("__klamm_balancer", &kafka[..1], &[All]),
             within("*", &kafka[..1], &[Describe, AlterConfigs]),
+            within("*", &[Kind::GROUP], &[Describe]),
             vec![exactly(Resource::cluster(), &[Alter, AlterConfigs])],
         ]
         .concat(),

@@ -69,7 +69,8 @@ pub(crate) async fn exchange(client: Client, id: ExchangeId, head: RequestHead, 
         return inbox.part(id, HttpInput::Closed(reason));
     }
     match client.authorization(&uri).await {
-        Ok(value) => headers.extend(value.map(|value| (hyper::header::AUTHORIZATION, value))),
+        Ok(None) => {}
+        Ok(Some(value)) => _ = headers.insert(hyper::header::AUTHORIZATION, value),
         Err(error) => {
             return inbox.part(id, HttpInput::Closed(CloseReason::NotSent(error.to_string().into())));
         }

@@ -275,12 +275,22 @@ def browser():
     return [need(program) for program in programs]
 
 
-def axe():
-    """Installs axe-core, the accessibility checker; returns the path of its script."""
-    package, directory = "axe-core@4.14.1", os.path.join(cache(), "axe")
+def npm(label, package):
+    """Installs a package of npm; returns its directory."""
+    directory = os.path.join(cache(), label)
     argv = [need("npm"), "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", directory, package]
     once(directory, fingerprint(package), lambda: command(argv, "npm install"))
-    return os.path.join(directory, "node_modules", "axe-core", "axe.min.js")
+    return os.path.join(directory, "node_modules", package.partition("@")[0])
+
+
+def axe():
+    """Installs axe-core, the accessibility checker; returns the path of its script."""
+    return os.path.join(npm("axe", "axe-core@4.14.1"), "axe.min.js")
+
+
+def oidc_provider():
+    """Installs an OpenID Connect provider; returns the path of its module."""
+    return os.path.join(npm("oidc-provider", "oidc-provider@8.8.1"), "lib", "index.js")
 
 
 def kcat():

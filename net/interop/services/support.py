@@ -12,6 +12,7 @@ import os
 import select
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -120,13 +121,14 @@ class Response:
 
 
 def request(method: str, url: str, body: Any = None, *, headers: Optional[Mapping[str, str]] = None,
-            user: Optional[str] = None, status: Optional[int] = None) -> Response:
+            user: Optional[str] = None, status: Optional[int] = None, tls: Optional[ssl.SSLContext] = None) -> Response:
     """Sends bytes, or any other value as JSON. `user` is NAME:PASSWORD. Fails unless the response has `status`, if that is given."""
     parts = urllib.parse.urlsplit(url)
     sent = {"Content-Type": "application/json"} if body is not None else {}
     if user is not None:
         sent["Authorization"] = "Basic " + base64.b64encode(user.encode()).decode()
-    connection = http.client.HTTPConnection(parts.netloc, timeout=SECONDS_MAX)
+    connection = (http.client.HTTPSConnection(parts.netloc, timeout=SECONDS_MAX, context=tls) if tls
+                  else http.client.HTTPConnection(parts.netloc, timeout=SECONDS_MAX))
     try:
         content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         connection.request(method, parts.path + (f"?{parts.query}" if parts.query else ""), content, {**sent, **(headers or {})})

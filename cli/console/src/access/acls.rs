@@ -13,7 +13,7 @@ use crate::ui::{self, Form, Table, Tone};
 use crate::{Done, Visit};
 
 const ADD: &str = "/access/rule";
-const RESOURCES: &str = "topic:, group:, subject:, connector:, sql:";
+const RESOURCES: &str = "topic:NAME, subject:NAME";
 
 pub(super) fn sections(visit: &mut Visit<'_>) -> Result<Markup, Failure> {
     let described = visit.admin.describe_acls(Filter::ANY)?;

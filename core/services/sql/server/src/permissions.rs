@@ -81,6 +81,13 @@ impl Io<'_, '_> {
             return Ok(());
         }
         let catalog = self.node.log.state.catalog.clone();
+        if let Statement::Terminate(QueryTarget::All)
+        | Statement::Pause(QueryTarget::All)
+        | Statement::Resume(QueryTarget::All) = statement
+            && !catalog.queries().all(|query| self.sees_query(query))
+        {
+            return fail(Code::FORBIDDEN, "ALL includes queries of other users; name each of your queries");
+        }
         needs(&catalog, statement)?
             .into_iter()
             .try_for_each(|(operation, name)| self.require(operation, Kind::Sql.named(name)))
