@@ -7,7 +7,7 @@ use klamm_sim::workload::{Injection, ProcessFault, Stage};
 use klamm_wire::messages::Request;
 
 use crate::process::Pause;
-use crate::state::{Crash, Delivery, Host, Timer};
+use crate::state::{Crash, Delivery, Host, Phase, Timer};
 
 /// How long a crash may wait for effects that it can interrupt.
 const CRASH_WAIT_MS: u64 = 100;
@@ -52,8 +52,12 @@ impl Host {
     /// Begins the pause of [`Process::paused`](crate::Process::paused), if this request triggers it.
     pub(crate) fn maybe_pause(&mut self, stage: &mut Stage, process: usize, request: &Request) {
         let slot = &mut self.slots[process];
-        let is_due =
-            |pause: &mut Pause| !stage.is_healed() && pause.from <= stage.now() && (pause.when)(request);
+        let is_due = |pause: &mut Pause| {
+            stage.is_healed() == pause.is_late
+                && self.phase == Phase::Working
+                && pause.from <= stage.now()
+                && (pause.when)(request)
+        };
         let (Some(_), Some(pause)) = (&slot.running, slot.process.pause.take_if(is_due)) else {
             return;
         };

@@ -262,6 +262,7 @@ impl Host {
                     Level::Debug => stage.trace_detail(at.process, || event.to_string()),
                     _ => stage.trace(at.process, || event.to_string()),
                 }
+                self.task(at).into_iter().for_each(|task| *task.events.entry(event.name).or_default() += 1);
                 self.observe_task(stage, at, Observation::Event(&event));
             }
             Effect::Halt(halt) => self.halt(stage, at, halt),

@@ -11,8 +11,8 @@ use klamm_sim::workload::Stage;
 use klamm_wire::frame::RequestHeader;
 
 use crate::checker::Observation;
-use crate::shutdown;
 use crate::state::{Connection, Delivery, Host, Phase, TaskRef};
+use crate::{leaks, shutdown};
 
 /// How long the host takes at most to read the properties of a cluster.
 const DEFINITION_MS_MAX: u64 = 20;
@@ -159,6 +159,10 @@ impl Host {
                     shutdown::on_request(&mut task.memberships, client, &request.body);
                 }
                 self.maybe_pause(stage, at.process, &request.body);
+                if self.slots[at.process].loses(stage, at.process, &request.body) {
+                    stage.close(at.process, cluster, link);
+                    return self.post_now(stage, at.process, Delivery::Kafka(LinkInput::Closed(link)));
+                }
                 let header = RequestHeader {
                     api_key: request.body.api_key(),
                     api_version: request.api_version,
@@ -173,7 +177,23 @@ impl Host {
         }
     }
 
+    /// Closes the connection of a response that an outage hits, and returns it.
+    fn lose_response(&mut self, stage: &mut Stage, process: usize, input: &LinkInput) -> Option<Link> {
+        let (&LinkInput::Response { link, .. }, slot) = (input, &mut self.slots[process]) else {
+            return None;
+        };
+        let running = slot.running.as_ref().filter(|running| running.outage_until.is_some())?;
+        let connection = running.connections.get(&link)?;
+        let (cluster, request) = (connection.cluster, connection.pending.front()?.2.clone());
+
+        slot.loses(stage, process, &request).then(|| {
+            stage.close(process, cluster, link);
+            link
+        })
+    }
+
     pub(crate) fn on_kafka(&mut self, stage: &mut Stage, process: usize, input: LinkInput) {
+        let input = self.lose_response(stage, process, &input).map_or(input, LinkInput::Closed);
         let (LinkInput::Connected(link) | LinkInput::Closed(link) | LinkInput::Response { link, .. }) = input
         else {
             return;
@@ -210,6 +230,11 @@ impl Host {
             (Some(task), ClientInput::Disconnected(_)) => _ = task.memberships.remove(&client),
             _ => {}
         }
+
+        let is_new = matches!(input, ClientInput::Connected(_));
         self.input(stage, at, Input::Kafka(client, input));
+        if is_new && stage.checks_shutdown {
+            leaks::check_connection(stage, &self.slots[process], link);
+        }
     }
 }

@@ -19,9 +19,13 @@ mod faults;
 mod host;
 mod http;
 mod kafka;
+#[doc(hidden)]
+pub mod leaks;
 mod lifecycle;
 mod log;
 mod model;
+#[doc(hidden)]
+pub mod outages;
 mod process;
 mod record;
 #[doc(hidden)]

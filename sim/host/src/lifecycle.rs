@@ -51,6 +51,7 @@ impl Host {
                 exchanges: BTreeMap::new(),
                 calls: BTreeSet::new(),
                 memberships: BTreeMap::new(),
+                events: BTreeMap::new(),
             });
         }
         slot.running = Some(running);

@@ -1,6 +1,7 @@
 //! The description of a process, and its tasks without their types.
 
 use std::any::Any;
+use std::collections::VecDeque;
 use std::fmt;
 
 use klamm_service::{
@@ -12,6 +13,7 @@ use klamm_wire::messages::Request;
 
 use crate::checker::Origin;
 use crate::model::{External, Model};
+use crate::outages::Outage;
 
 /// The port on which every process listens.
 pub(crate) const PORT: u16 = 8080;
@@ -33,6 +35,9 @@ pub struct Process {
     pub(crate) tasks: usize,
     pub(crate) start: Time,
     pub(crate) pause: Option<Pause>,
+    pub(crate) outages: VecDeque<Outage>,
+    /// The names of a counter, and of the event that it counts.
+    pub(crate) counters: Vec<(&'static str, &'static str)>,
     pub(crate) listens: bool,
     pub(crate) has_calls: bool,
     pub(crate) has_faults: bool,
@@ -45,6 +50,8 @@ pub(crate) struct Pause {
     pub(crate) from: Time,
     pub(crate) lasts_ms: u64,
     pub(crate) when: fn(&Request) -> bool,
+    /// It also starts after the faults.
+    pub(crate) is_late: bool,
 }
 
 impl Process {
@@ -82,6 +89,8 @@ impl Process {
             tasks: 1,
             start: Time::default(),
             pause: None,
+            outages: VecDeque::new(),
+            counters: Vec::new(),
             listens: false,
             has_calls: true,
             has_faults: true,
@@ -117,7 +126,30 @@ impl Process {
     /// holds. That makes a zombie at a moment which random pauses rarely hit. Like any fault, it ends when the faults do.
     #[must_use]
     pub fn paused(self, from: Time, lasts_ms: u64, when: fn(&Request) -> bool) -> Self {
-        Self { pause: Some(Pause { from, lasts_ms, when }), ..self }
+        Self { pause: Some(Pause { from, lasts_ms, when, is_late: false }), ..self }
+    }
+
+    /// The same after the faults, for a sequence of steps that takes longer than they last.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn paused_late(self, from: Time, lasts_ms: u64, when: fn(&Request) -> bool) -> Self {
+        Self { pause: Some(Pause { from, lasts_ms, when, is_late: true }), ..self }
+    }
+
+    /// Has this outage, after those that were added before.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_outage(mut self, outage: Outage) -> Self {
+        self.outages.push_back(outage);
+        self
+    }
+
+    /// In built-in workloads, this metric of each task must equal the number of its events with this name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn counting(mut self, metric: &'static str, event: &'static str) -> Self {
+        self.counters.push((metric, event));
+        self
     }
 
     /// Is never killed, paused or isolated, like a client that records a history. Its connections still fail.
@@ -161,6 +193,7 @@ pub(crate) trait Task {
     fn next_exchange(&mut self) -> ExchangeId;
     fn is_ready(&self) -> bool;
     fn metrics(&self) -> Metrics;
+    fn state(&self) -> &dyn fmt::Debug;
 }
 
 struct TypedTask<S: Service, M> {
@@ -228,6 +261,10 @@ impl<S: Service, M: Model<Call = S::Call, Reply = S::Reply>> Task for TypedTask<
 
     fn is_ready(&self) -> bool {
         self.service.is_ready()
+    }
+
+    fn state(&self) -> &dyn fmt::Debug {
+        &self.service
     }
 
     fn metrics(&self) -> Metrics {

@@ -7,7 +7,8 @@ use klamm_sim::workload::{CheckCode, Stage};
 use klamm_wire::messages::{Request, Response};
 
 use crate::checker::Ending;
-use crate::state::{Host, Phase, Running, Slot, asserting};
+use crate::leaks;
+use crate::state::{Host, Phase, Running, Slot, TaskState, asserting};
 
 pub const SHUTDOWN: CheckCode = CheckCode::new(
     "SHUTDOWN",
@@ -83,6 +84,8 @@ impl Host {
                     if let Some(series) = repeated_series(&metrics) {
                         stage.violate(METRIC, &slot.origin, format!("it reports {series} twice"));
                     }
+                    check_counters(stage, slot, state, &metrics);
+                    leaks::check_clients(stage, slot, state);
                     self.checker.inspect(stage, &slot.origin, &metrics, store);
                 });
             }
@@ -107,6 +110,28 @@ impl Host {
             .iter()
             .find(|slot| slot.is_service())
             .map(|slot| format!("{} has not shut down", slot.origin))
+    }
+}
+
+/// The sum of all series of a metric.
+pub fn total(metrics: &Metrics, name: &str) -> f64 {
+    let value = |line: &str| {
+        let rest = line.strip_prefix(name).filter(|rest| rest.starts_with(['{', ' ']))?;
+        rest.rsplit_once(' ')?.1.parse::<f64>().ok()
+    };
+    metrics.to_string().lines().filter_map(value).fold(0.0, |sum, value| sum + value)
+}
+
+fn check_counters(stage: &mut Stage, slot: &Slot, state: &TaskState, metrics: &Metrics) {
+    for (metric, event) in &slot.process.counters {
+        let (value, count) = (total(metrics, metric), state.events.get(event).copied().unwrap_or(0));
+        if value != f64::from(count) {
+            stage.violate(
+                METRIC,
+                &slot.origin,
+                format!("{metric} is {value} after {count} events '{event}'"),
+            );
+        }
     }
 }
 

@@ -64,6 +64,8 @@ pub(crate) struct Running {
     pub(crate) tasks: Vec<TaskState>,
     pub(crate) connections: BTreeMap<Link, Connection>,
     pub(crate) paused_until: Option<Time>,
+    /// The end of the outage that has started.
+    pub(crate) outage_until: Option<Time>,
     /// What has arrived during the pause.
     pub(crate) held: VecDeque<Delivery>,
     pub(crate) shutdown: Option<Shutdown>,
@@ -103,6 +105,8 @@ pub(crate) struct TaskState {
     pub(crate) exchanges: BTreeMap<ExchangeId, (usize, Side)>,
     pub(crate) calls: BTreeSet<CallId>,
     pub(crate) memberships: BTreeMap<ClientId, Str>,
+    /// How often it has reported each event.
+    pub(crate) events: BTreeMap<&'static str, u32>,
 }
 
 /// A task of a process.

@@ -39,6 +39,8 @@ waivers! {
     REFUSED_TASK "refused-task"
         "A Connect task fails if a broker fences its transactional id, a deposed coordinator refuses its commit, or \
         too few brokers are online for its new topic.";
+    ABANDONED_TASK "abandoned-task"
+        "A Connect task is dropped without being stopped if it fails during its last commit, or exceeds `task.shutdown.graceful.timeout.ms`.";
     FAILED_VALIDATION "failed-validation"
         "A configuration is refused if a call to its external system fails during the validation.";
     LOST_SLOT "lost-slot"

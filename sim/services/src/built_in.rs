@@ -6,13 +6,14 @@ use klamm_core::config::Config;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
 use klamm_sim_host::bystander::{BYSTANDER, with_bystander};
+use klamm_sim_host::leaks::LEAK;
 use klamm_sim_host::shutdown::{METRIC, SHUTDOWN};
 use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Workload};
 
 /// A workload whose clusters have another team's topic and sometimes require SASL. Its runs fail if they have compared nothing,
 /// and end with a graceful shutdown.
 pub(crate) fn built_in(workload: impl Workload + 'static) -> Arc<dyn Workload> {
-    let checks = [workload.checks(), &[BYSTANDER, METRIC, SHUTDOWN]].concat();
+    let checks = [workload.checks(), &[BYSTANDER, LEAK, METRIC, SHUTDOWN]].concat();
     Arc::new(BuiltIn(Box::new(workload), checks))
 }
 

@@ -8,6 +8,7 @@ use klamm_core::config::Config;
 use klamm_service::Str;
 use klamm_sim::random::Stream;
 use klamm_sim_host::conversation::Conversation;
+use klamm_sim_host::outages::Outage;
 use klamm_sim_host::{Process, Source, Stage, Time};
 use klamm_streams_core::{BytesRecord, Topology};
 use klamm_streams_runtime::{Guarantee, ThreadConfig};
@@ -28,6 +29,8 @@ pub(crate) struct Application {
     pub(crate) is_replayed: bool,
     /// Whether a client sends interactive queries.
     pub(crate) is_queried: bool,
+    /// Those of each instance.
+    pub(crate) outages: Vec<Outage>,
 }
 
 impl Application {
@@ -38,6 +41,7 @@ impl Application {
             comparisons: Vec::new(),
             is_replayed: true,
             is_queried: false,
+            outages: Vec::new(),
         }
     }
 
@@ -89,6 +93,12 @@ impl Application {
             let threads = *stage.draw().random.pick(&[1, 1, 1, 2]);
             let process = with_pause(stage, Process::new(name, move |_| instance.clone()).tasks(threads));
             let process = if self.is_queried { process.listening() } else { process };
+            let process = self
+                .outages
+                .iter()
+                .copied()
+                .fold(process, Process::with_outage)
+                .counting("klamm_streams_rejoins_total", "rejoining");
             processes.push(process.starting_at(Time::default().after_ms(start_ms.into())));
         }
         let querier = self.is_queried.then(|| Querier::new(&plan, instances));

@@ -7,9 +7,11 @@ use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::clock::WALL_START_MS;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
-use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Topic, Workload, host};
+use klamm_sim_host::outages::{Aftermath, Outage};
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Stage, Time, Topic, Workload, host};
 use klamm_streams_core::OperatorFlaw;
 use klamm_streams_runtime::{Flaw, Guarantee};
+use klamm_wire::messages::Request;
 
 use crate::application::{Application, configure_broker, draw_config};
 use crate::cases::simulated::Family;
@@ -74,11 +76,46 @@ impl Workload for Streams {
         // Under exactly-once a query waits for a commit, so some runs have none.
         let application = Application {
             is_queried: stage.random("queries", 0).chance(600_000),
+            outages: draw_outages(stage, guarantee),
             ..application(family, &case)
         };
         let (processes, checker) = application.start(stage, config);
         host(stage, processes, checker)
     }
+}
+
+/// In some runs, each instance crashes twice with its changelogs ahead of its output or of its offsets. Without its disk it gets
+/// another transactional id, so its transaction stays open while its successors commit.
+fn draw_outages(stage: &Stage, guarantee: Guarantee) -> Vec<Outage> {
+    let (random, faults_ms) = (&mut stage.random("outages", 0), stage.faults_end().as_ms());
+    if !random.chance(300_000) {
+        return Vec::new();
+    }
+
+    let is_exactly_once = guarantee == Guarantee::ExactlyOnce;
+    let hits = if is_exactly_once { commits_offsets } else { writes_output };
+    let aftermath = if is_exactly_once { Aftermath::DiskLoss } else { Aftermath::Crash };
+    let first_ms = random.between(0, faults_ms / 3);
+    let outage = |from_ms| Outage {
+        from: Time::default().after_ms(from_ms),
+        starts: hits,
+        hits,
+        lasts_ms: 50,
+        aftermath,
+    };
+    vec![outage(first_ms), outage(first_ms + random.between(2_000, 4_000))]
+}
+
+fn commits_offsets(_: &Stage, request: &Request) -> bool {
+    matches!(request, Request::TxnOffsetCommit(_))
+}
+
+fn writes_output(stage: &Stage, request: &Request) -> bool {
+    let (Request::Produce(request), Some(image)) = (request, stage.newest_image(0)) else { return false };
+    let mut outputs = image.topics().filter(|topic| topic.name.starts_with("out-"));
+    outputs.any(|topic| {
+        request.topic_data.iter().any(|data| data.topic_id == topic.id || data.name == topic.name)
+    })
 }
 
 fn generate(seed: u64, records: u32) -> (Family, Case) {

@@ -9,7 +9,9 @@ use klamm_registry::{CompatibilityLevel, Registry, RegistryConfig, RegistryFlaw}
 use klamm_service::DEFAULT_CLUSTER;
 use klamm_sim::random::Stream;
 use klamm_sim::workload::Activity;
-use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Process, Stage, Topic, Workload, host};
+use klamm_sim_host::outages::{Aftermath, Outage};
+use klamm_sim_host::{Bug, CheckCode, Cluster, Draw, Process, Stage, Time, Topic, Workload, host};
+use klamm_wire::messages::Request;
 
 use crate::support::{ERROR, start_time};
 pub(crate) use checker::is_misleading;
@@ -37,6 +39,9 @@ bugs! {
     ProducerNotReplaced "producer-not-replaced" "the leader does not replace a producer that has failed",
     CompactedBarrierAwaited "compacted-barrier-awaited" "the leader waits for a barrier record that compaction has removed",
 }
+
+/// The intervals of a cleaner that removes a tombstone within a short outage.
+const EAGER_MS: i64 = 100;
 
 pub(crate) struct Registries;
 
@@ -70,8 +75,15 @@ impl Workload for Registries {
         vec![cluster.topic(topic)]
     }
 
-    fn configure(&self, _: &mut Stream, config: &mut Config) {
+    fn configure(&self, random: &mut Stream, config: &mut Config) {
         config.cleaner_backoff_ms = 500;
+        // As defaults, these also apply to a topic that the registry creates.
+        if random.chance(250_000) {
+            config.cleaner_backoff_ms = EAGER_MS;
+            let topic = &mut config.topic;
+            (topic.delete_retention_ms, topic.min_compaction_lag_ms, topic.max_compaction_lag_ms) =
+                (EAGER_MS, 0, EAGER_MS);
+        }
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {
@@ -82,6 +94,10 @@ impl Workload for Registries {
             config.compatibility = CompatibilityLevel::FullTransitive;
         }
         let mut processes = instances(stage, config);
+        if stage.brokers(0).all(|broker| broker.cleaner_backoff_ms == EAGER_MS) {
+            let outage = reader_outage(stage.draw());
+            processes = processes.into_iter().map(|process| process.with_outage(outage)).collect();
+        }
         let instances = processes.len() as u32;
         let pause_ms = *stage.draw().random.pick(&[100, 300, 600]);
         for index in 0..stage.draw().records(3, 5) {
@@ -89,6 +105,17 @@ impl Workload for Registries {
             processes.push(Process::new(format!("client-{index}"), create).without_faults());
         }
         host(stage, processes, RegistryChecker::new(instances, is_transitive))
+    }
+}
+
+/// A new leader cannot read for a while, so compaction may remove its barrier first.
+fn reader_outage(draw: &mut Draw) -> Outage {
+    Outage {
+        from: Time::default(),
+        starts: |_, request| matches!(request, Request::Produce(_)),
+        hits: |_, request| matches!(request, Request::Fetch(_)),
+        lasts_ms: draw.between(1_000, 3_000).into(),
+        aftermath: Aftermath::Recovery,
     }
 }
 
