@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::{DEFAULT_CLUSTER, Event, MemoryStore, Metrics};
 use klamm_sim_host::shutdown::{METRIC, SHUTDOWN};
+use klamm_sim_host::waivers::ABANDONED_TASK;
 use klamm_sim_host::{
     CheckCode, Checker, External, LoggedRecord, Observation, Origin, Stage, Time, committed_records,
 };
 use klamm_wire::messages::Request;
 
-use super::classes::{ALIVE, PULSE_MS, STARTED, STOPS};
+use super::classes::{ALIVE, HANDLED, PULSE_MS, STARTED, STOPS};
 use super::failures::Failures;
 use super::operator::COMPARED;
 use super::pauses::Pauses;
@@ -50,6 +51,8 @@ struct Instance {
     heard: Time,
     /// Its worker, until the task gets `Input::Stop`.
     worker: Option<Origin>,
+    /// Its worker has reported that it cannot stop it in order.
+    is_abandoned: bool,
 }
 
 #[derive(Debug)]
@@ -90,6 +93,7 @@ impl ConnectChecker {
                     task,
                     heard: stage.now(),
                     worker: Some(origin.clone()),
+                    is_abandoned: false,
                 };
                 self.instances.entry(field(event, "instance")).or_insert(instance).heard = stage.now();
             }
@@ -101,8 +105,12 @@ impl ConnectChecker {
                     event.text("connector").unwrap_or_default(),
                     event.integer("task").unwrap_or(-1)
                 );
-                for instance in self.instances.values_mut().filter(|instance| instance.task.0 == name) {
-                    instance.worker.take_if(|worker| worker == origin);
+                let own = self
+                    .instances
+                    .values_mut()
+                    .filter(|instance| instance.task.0 == name && instance.worker.as_ref() == Some(origin));
+                if let Some(latest) = own.max_by_key(|instance| instance.rank) {
+                    latest.is_abandoned = true;
                 }
             }
             FINISHED => _ = self.finished.entry(field(event, "stream")).or_insert(stage.now()),
@@ -120,26 +128,34 @@ impl ConnectChecker {
             .then(|| format!("the tasks and revisions {running:?} run, instead of {:?}", self.expected.tasks))
     }
 
+    /// A zombie also causes duplicates, which may precede its late record. So this check comes first.
+    fn check_fencing(&self, stage: &mut Stage, log: &[LoggedRecord]) {
+        let mut latest = BTreeMap::new();
+        for [stream, number, instance] in log.iter().map(content) {
+            let rank = self.instances[&instance].rank;
+            if latest.insert(stream, rank) > Some(rank) {
+                let sentence = format!("record {number} comes from a task that had been replaced");
+                return stage.violate(ZOMBIE, format!("stream {stream}"), sentence);
+            }
+        }
+    }
+
     /// The first copies of each stream's records count from zero. Under exactly-once there are no others.
     fn check_source(&self, stage: &mut Stage, log: &[LoggedRecord]) {
-        let mut streams: BTreeMap<i64, (i64, usize)> =
-            (0..self.expected.streams).map(|it| (it, (0, 0))).collect();
-        for [stream, number, instance] in log.iter().map(content) {
-            let ((next, latest), rank) =
-                (streams.get_mut(&stream).expect("a stream"), self.instances[&instance].rank);
+        let mut streams: BTreeMap<i64, i64> = (0..self.expected.streams).map(|stream| (stream, 0)).collect();
+        for [stream, number, _] in log.iter().map(content) {
+            let next = streams.get_mut(&stream).expect("a stream");
             let (check, text) = match self.expected.is_exactly_once {
-                true if rank < *latest => (ZOMBIE, "comes from a task that had been replaced".into()),
                 true if number < *next => (TWICE, "is in the topic twice".into()),
                 _ if number > *next => (LOST, format!("comes before record {next}")),
                 _ => {
-                    (*next, *latest) = ((*next).max(number + 1), rank);
+                    *next = (*next).max(number + 1);
                     continue;
                 }
             };
             return stage.violate(check, format!("stream {stream}"), format!("record {number} {text}"));
         }
-        if let Some((stream, (next, _))) = streams.iter().find(|(_, (next, _))| *next < self.expected.records)
-        {
+        if let Some((stream, next)) = streams.iter().find(|(_, next)| **next < self.expected.records) {
             stage.violate(
                 LOST,
                 format!("stream {stream}"),
@@ -212,6 +228,22 @@ impl Checker for ConnectChecker {
     }
 
     fn inspect(&mut self, stage: &mut Stage, origin: &Origin, metrics: &Metrics, _: &MemoryStore) {
+        for (connector, task) in self.expected.tasks.iter().filter_map(|(name, _)| name.split_once('-')) {
+            let name = match connector {
+                "source" => "kafka_connect_source_task_source_record_poll_total",
+                _ => "kafka_connect_sink_task_sink_record_send_total",
+            };
+            let [counted, handled] = [name, HANDLED]
+                .map(|name| metrics.value(name, &[("connector", connector), ("task", task)]).unwrap_or(0.0));
+            if counted != handled {
+                stage.violate(
+                    METRIC,
+                    origin,
+                    format!("{name} is {counted}, but task {task} reports {handled} records"),
+                );
+            }
+        }
+
         for task in self.expected.tasks.iter().filter_map(|(name, _)| name.strip_prefix("source-")) {
             let [polled, written, active] = ["poll_total", "write_total", "active_count"].map(|name| {
                 let name = format!("kafka_connect_source_task_source_record_{name}");
@@ -233,8 +265,10 @@ impl Checker for ConnectChecker {
         match observation {
             Observation::Event(event) => self.on_event(stage, origin, event),
             Observation::Ended(_) => {
+                let mut unstopped =
+                    self.instances.values().filter(|instance| instance.worker.as_ref() == Some(origin));
                 if let Some(instance) =
-                    self.instances.values().find(|instance| instance.worker.as_ref() == Some(origin))
+                    unstopped.find(|instance| !stage.waives(&ABANDONED_TASK, instance.is_abandoned))
                 {
                     stage.violate(
                         SHUTDOWN,
@@ -280,6 +314,7 @@ impl Checker for ConnectChecker {
         {
             stage.compared(check, count);
         }
+        self.check_fencing(stage, &log[..exact]);
         self.check_source(stage, &log);
         self.check_sink(stage, &log, &letters);
     }

@@ -6,7 +6,7 @@ use klamm_connect_api::{
     Catalog, Config, ConfigDef, ConfigKey, ConfigType, Connector, ConnectorClass, ConnectorType, Cx, Error,
     Input, Machine, Task, TaskContext, TaskId,
 };
-use klamm_service::{Event, Timestamp};
+use klamm_service::{Event, Metrics, Timestamp};
 
 use super::sink::TableSink;
 use super::source::NumberSource;
@@ -15,6 +15,8 @@ pub(super) const STARTED: &str = "a task has started";
 pub(super) const ALIVE: &str = "a task is alive";
 pub(super) const STOPS: &str = "a task is stopping";
 pub(super) const WORKS: &str = "a task handles records";
+/// The metric in which a task counts its own records.
+pub(super) const HANDLED: &str = "handled_records_total";
 pub(super) const PULSE_MS: i64 = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,13 +108,14 @@ pub(super) struct Pulse {
     /// Tells the starts apart.
     pub(super) instance: i64,
     pub(super) next: Timestamp,
+    pub(super) records: u64,
 }
 
 impl Pulse {
     fn new(cx: &mut Cx<'_>, context: &TaskContext) -> Self {
         let (revision, instance) =
             (setting(&context.config, "revision"), cx.rng.below(1 << 40).cast_signed());
-        let pulse = Self { id: context.id.clone(), revision, instance, next: cx.now.monotonic };
+        let pulse = Self { id: context.id.clone(), revision, instance, next: cx.now.monotonic, records: 0 };
         cx.observe(pulse.describe(Event::info(STARTED)));
         pulse
     }
@@ -129,6 +132,11 @@ impl Pulse {
 
     pub(super) fn on_records(&self, cx: &mut Cx<'_>) {
         cx.observe(self.describe(Event::debug(WORKS)));
+    }
+
+    pub(super) fn metrics(&self, into: &mut Metrics) {
+        let labels = [("connector", &*self.id.connector), ("task", &self.id.task.to_string())];
+        into.counter(HANDLED, "Records that the task has handled.", &labels, self.records);
     }
 
     fn describe(&self, event: Event) -> Event {

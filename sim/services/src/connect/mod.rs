@@ -63,6 +63,17 @@ const RUNNER_FLAWS: [Flaw; 6] = [
 const WORKER_FLAWS: [WorkerFlaw; 3] =
     [WorkerFlaw::TasksStartUnfenced, WorkerFlaw::LostWorkerKeepsTasks, WorkerFlaw::HungConnectorBlocksWorker];
 
+/// How long a worker pauses during a scale-down.
+const ZOMBIE_MS: u32 = 5_000;
+/// Its tasks are removed before another worker restarts them, and have the time for a last commit when it resumes.
+const SCALE_DOWN_PROPERTIES: [(&str, u32); 5] = [
+    ("session.timeout.ms", 800),
+    ("heartbeat.interval.ms", 200),
+    ("scheduled.rebalance.max.delay.ms", 3_000),
+    ("offset.flush.interval.ms", 1_000),
+    ("task.shutdown.graceful.timeout.ms", 1_500),
+];
+
 pub(crate) struct Connect;
 
 impl Workload for Connect {
@@ -107,8 +118,13 @@ impl Workload for Connect {
             (.., drawn) => drawn,
         };
         let (streams, records) = (draw.partitions(2, 4), draw.records(30, 80));
+        let scale_down_ms = (is_exactly_once && draw.random.chance(200_000)).then_some(duration_ms + 4_000);
         let source =
-            history(draw, source_config(streams, records, duration_ms, partitions), duration_ms, vary_source);
+            source_config(streams, records, scale_down_ms.map_or(duration_ms, |at_ms| 2 * at_ms), partitions);
+        let source = match scale_down_ms {
+            Some(at_ms) => scale_down(source, at_ms),
+            None => history(draw, source, duration_ms, vary_source),
+        };
         let sink = sink_config(draw);
         let sink = history(draw, sink, duration_ms, vary_sink);
         let hung = config([("name", "hung"), ("connector.class", Class::Hung.name())]);
@@ -126,15 +142,41 @@ impl Workload for Connect {
             tasks: tasks.collect(),
         };
 
-        let properties = workers::properties(draw, is_exactly_once);
+        let mut properties = workers::properties(draw, is_exactly_once);
+        properties.extend(scale_down_ms.iter().flat_map(|_| config(SCALE_DOWN_PROPERTIES)));
         let mut worker = WorkerConfig::distributed(&properties, [7; 32]).expect("the properties are valid");
         (worker.runner.flaw, worker.flaw) = (runner_flaw, worker_flaw);
         let table = External::default();
-        let processes = workers::workers(stage, &worker, &classes::catalog(), &table);
-        let mut processes = with_zombies(stage.draw(), processes, &source);
+        let mut processes = workers::workers(stage, &worker, &classes::catalog(), &table);
+        if let Some(at_ms) = scale_down_ms {
+            let is_heartbeat = |request: &Request| matches!(request, Request::Heartbeat(_));
+            let zombie = processes.remove(1).paused_late(
+                Time::default().after_ms(at_ms.into()),
+                ZOMBIE_MS.into(),
+                is_heartbeat,
+            );
+            processes.insert(1, zombie);
+        } else {
+            processes = with_zombies(stage.draw(), processes, &source);
+        }
         processes.push(operator::operator(source.into_iter().chain(sink).chain(hung).collect()));
         host(stage, processes, ConnectChecker::new(expected, table))
     }
+}
+
+/// One task replaces three whose producers hold unsent records. Only the leader's fencing stops the two without a successor.
+fn scale_down(mut source: Config, at_ms: u32) -> Vec<Wish> {
+    let wish = |(revision, at_ms, tasks, boundary)| {
+        source.extend(config([
+            ("revision", revision),
+            ("tasks.max", tasks),
+            ("producer.override.linger.ms", 700),
+        ]));
+        source.extend(config([("transaction.boundary", boundary)]));
+        Wish { at_ms, ..Wish::new(source.clone()) }
+    };
+    // The last wish only makes the run wait for the zombie.
+    [(0, 0, 3, "interval"), (1, at_ms, 1, "poll"), (1, at_ms + ZOMBIE_MS + 1_000, 1, "poll")].map(wish).into()
 }
 
 /// Pauses workers across a change that removes a task of the source, between two transactions or after the offsets of one.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_connect_api::{
     Cx, Error, Input, Machine, Payload, SinkProgress, SinkRecord, SinkTask, TaskContext,
 };
-use klamm_service::{CallError, CallId, Str, Timestamp, earliest};
+use klamm_service::{CallError, CallId, Metrics, Str, Timestamp, earliest};
 use klamm_sim_host::{Model, Origin};
 
 use super::classes::{Pulse, setting};
@@ -102,6 +102,10 @@ impl Machine for TableSink {
         Ok(())
     }
 
+    fn metrics(&self, into: &mut Metrics) {
+        self.pulse.metrics(into);
+    }
+
     fn next_deadline(&self) -> Option<Timestamp> {
         earliest([Some(self.pulse.next), self.write_at.filter(|_| self.writing.is_none())])
     }
@@ -115,6 +119,7 @@ impl SinkTask for TableSink {
     fn put(&mut self, cx: &mut Cx<'_>, records: Vec<SinkRecord>) -> Result<(), Error> {
         assert!(self.is_ready(), "a task gets records only when it is ready");
         self.pulse.on_records(cx);
+        self.pulse.records += records.len() as u64;
         for SinkRecord { partition, offset, .. } in records {
             let last = self.last.insert(partition, offset);
             assert!(last < Some(offset), "offset {offset} of partition {partition} follows {last:?}");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use klamm_connect_api::{
     Cx, Data, Error, Input, Machine, Position, Record, SourceRecord, SourceTask, TaskContext, Value, Written,
 };
-use klamm_service::{Event, Timestamp, earliest};
+use klamm_service::{Event, Metrics, Timestamp, earliest};
 
 use super::classes::{Pulse, setting};
 
@@ -80,6 +80,10 @@ impl Machine for NumberSource {
         Ok(())
     }
 
+    fn metrics(&self, into: &mut Metrics) {
+        self.pulse.metrics(into);
+    }
+
     fn next_deadline(&self) -> Option<Timestamp> {
         earliest([Some(self.pulse.next), self.ready_at])
     }
@@ -97,6 +101,7 @@ impl SourceTask for NumberSource {
                 let data = |text: String| Data::schemaless(Value::Bytes(text.into()));
                 let value = data(format!("{mark}[{index},{next},{}]", self.pulse.instance));
                 *next += 1;
+                self.pulse.records += 1;
                 let record = Record::new(TOPIC.into(), data(index.to_string()), value);
                 into.push(SourceRecord::new(
                     record,

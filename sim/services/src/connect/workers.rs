@@ -74,6 +74,8 @@ pub(crate) fn workers<M: Model<Call = Call, Reply = Reply>>(
         let (config, catalog) = (config.clone(), catalog.clone());
         let process =
             Process::with_model(worker_name(index), model, move |cx| Watched::new(cx, &config, &catalog));
+        let process = process
+            .counting("kafka_connect_worker_rebalance_completed_rebalances_total", "rebalance completed");
         let start = start_time(stage, index / 2);
         process.listening().tasks(stage.draw().between(1, 2) as usize).starting_at(start)
     };

@@ -1,6 +1,7 @@
 //! Generated requests to all routes of Connect's REST API take connectors and their offsets through their lives.
 
 mod model;
+mod restarts;
 
 use klamm_connect::{WorkerConfig, WorkerFlaw};
 use klamm_connect_api::{Call, Reply};
@@ -21,6 +22,7 @@ use crate::groups::short_sessions;
 use crate::lifecycle::{Judge, RESPONSE};
 use crate::support::ERROR;
 use model::Connector;
+use restarts::{RESTART, Restarts};
 
 const PATCH_KEEPS_KEYS: Bug =
     Bug::new(WorkerFlaw::PatchKeepsKeys.slug(), "a PATCH does not remove the keys that it sets to null");
@@ -37,7 +39,7 @@ impl Workload for Connectors {
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[RESPONSE, ERROR]
+        &[RESPONSE, RESTART, ERROR]
     }
 
     fn bugs(&self) -> &[Bug] {
@@ -71,7 +73,11 @@ impl Workload for Connectors {
         );
         let mut processes = workers::workers(stage, &worker, &catalog(), &External::new(Logger));
         processes.extend(["first", "second"].map(|name| judge.client(name, Connector::default())));
-        host(stage, processes, ConnectorsChecker { judge, failures: Failures::default() })
+        host(
+            stage,
+            processes,
+            ConnectorsChecker { judge, failures: Failures::default(), restarts: Restarts::default() },
+        )
     }
 }
 
@@ -90,11 +96,13 @@ impl Model for Logger {
 struct ConnectorsChecker {
     judge: Judge,
     failures: Failures,
+    restarts: Restarts,
 }
 
 impl Checker for ConnectorsChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.failures.observe(stage, origin, observation);
+        self.restarts.observe(stage, origin, observation);
         self.judge.observe(stage, origin, observation);
     }
 
