@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_common::types::BrokerId;
 use klamm_core::image::MetadataImage;
-use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, Str};
+use klamm_service::{DEFAULT_CLUSTER, Event, HttpEffect, MemoryStore, Metrics, Str};
 use klamm_sim_host::waivers::LATE_REQUEST;
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, committed_records};
 use klamm_wire::ErrorCode;
@@ -13,6 +13,7 @@ use klamm_wire::messages::{Request, Response};
 use crate::TOPIC;
 use crate::driver::{LATE_TOPIC, Script};
 use crate::inspector::{INSPECTED, PROPOSAL};
+use crate::leases::{LEASE, Leases};
 use crate::limits::{LIMIT, Limits};
 
 const LOST: CheckCode =
@@ -26,7 +27,8 @@ const EXECUTOR: CheckCode =
     CheckCode::new("EXECUTOR", "an executor changed the cluster after another had claimed the plan");
 const CORDON: CheckCode =
     CheckCode::new("CORDON", "a drained broker is not cordoned, or a cordoned one got a new partition");
-pub(crate) const CHECKS: [CheckCode; 8] = [LOST, GOAL, THROTTLE, FOREIGN, EXECUTOR, CORDON, LIMIT, PROPOSAL];
+pub(crate) const CHECKS: [CheckCode; 9] =
+    [LOST, GOAL, THROTTLE, FOREIGN, EXECUTOR, LEASE, CORDON, LIMIT, PROPOSAL];
 
 /// The operations of IncrementalAlterConfigs that add a setting.
 pub(crate) const SET_OR_APPEND: [i8; 2] = [0, 2];
@@ -37,6 +39,7 @@ const UNKNOWN_OUTCOMES: [ErrorCode; 2] = [ErrorCode::REQUEST_TIMED_OUT, ErrorCod
 pub(crate) struct BalanceChecker {
     drained: Option<BrokerId>,
     limits: Limits,
+    leases: Leases,
     acknowledged: BTreeSet<u64>,
     /// The highest epoch that was claimed, and by whom.
     executor: Option<(i64, Origin)>,
@@ -52,8 +55,8 @@ impl BalanceChecker {
     pub(crate) fn new(stage: &mut Stage, script: &Script) -> Self {
         klamm_balancer::endpoints().for_each(|endpoint| stage.count(endpoint, 0));
         let (drained, limits) = (script.drained, Limits::new(script.moves_max));
-        let (acknowledged, unconfirmed, waived) = Default::default();
-        Self { drained, limits, acknowledged, executor: None, unconfirmed, waived, cordoned: None }
+        let (leases, acknowledged, unconfirmed, waived) = Default::default();
+        Self { drained, limits, leases, acknowledged, executor: None, unconfirmed, waived, cordoned: None }
     }
 
     fn on_event(&mut self, stage: &mut Stage, origin: &Origin, event: &Event) {
@@ -150,6 +153,7 @@ impl Checker for BalanceChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         let is_balancer = origin.process.starts_with("balancer");
         if is_balancer {
+            self.leases.observe(stage, origin, observation);
             self.limits.observe(stage, origin, observation);
         }
         match observation {
@@ -173,6 +177,10 @@ impl Checker for BalanceChecker {
         committed_records(stage, DEFAULT_CLUSTER, TOPIC)
             .is_none()
             .then(|| format!("{TOPIC} has no complete copy"))
+    }
+
+    fn inspect(&mut self, stage: &mut Stage, origin: &Origin, _: &Metrics, _: &MemoryStore) {
+        self.leases.check(stage, origin);
     }
 
     fn check(&mut self, stage: &mut Stage) {

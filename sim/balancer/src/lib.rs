@@ -5,6 +5,7 @@
 mod checker;
 mod driver;
 mod inspector;
+mod leases;
 mod limits;
 
 use klamm_balancer::{Balancer, Config, Flaw};
@@ -112,7 +113,7 @@ fn draw_config(stage: &mut Stage) -> Config {
     let mut config = Config::default();
     config.flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| flaw);
     let draw = stage.draw();
-    (config.lease_ms, config.timeout_ms, config.stall_timeout_ms) = (2_000, 3_000, 5_000);
+    (config.lease_ms, config.timeout_ms, config.stall_timeout_ms) = (leases::LEASE_MS, 3_000, 5_000);
     (config.progress_interval_ms, config.sampling_interval_ms) = (400, 8_000);
     config.block_time_ms = [20, 2_000][draw.between(0, 1) as usize];
     config.limits.replica_moves_per_broker = draw.between(1, 5);

@@ -6,7 +6,7 @@ use klamm_client::admin::QuorumDescription;
 use klamm_client::operations::quorum::majority;
 use klamm_common::security::sasl::Scram;
 use klamm_core::image::{MetadataImage, PartitionState};
-use klamm_service::{DEFAULT_CLUSTER, Str};
+use klamm_service::{DEFAULT_CLUSTER, HttpEffect, RequestHead, Str};
 use klamm_sim_host::waivers::PLACED_DURING_REMOVAL;
 use klamm_sim_host::{Checker, Observation, Origin, Stage, Time, committed_records};
 use klamm_wire::Uuid;
@@ -17,7 +17,7 @@ use crate::kubelet::{Kubelet, machine, node_id};
 use crate::process::LEASE_MS;
 use crate::server::TICK;
 use crate::store::{Change, Shared, Store, is_terminating, items, text};
-use crate::user::{CLUSTER, User};
+use crate::user::{BROKERS_MIN, CLUSTER, User};
 use crate::{DELETE, DRAIN, IDENTITY, LEASE, ORDERS, STOP};
 
 /// The clocks of the processes drift, and the store knows the time only from tick to tick.
@@ -55,6 +55,21 @@ fn phase(store: &Store, id: i32) -> Option<String> {
     let map = store.get("configmaps", &format!("{CLUSTER}-kafka-state"))?;
     let state: Value = serde_json::from_str(text(&map["data"]["state.json"])).ok()?;
     Some(text(&state["nodes"][id.to_string()]["phase"]).to_owned())
+}
+
+/// A scale-down below the replication factor is rejected before anything is moved.
+fn judge_drain(stage: &mut Stage, operator: &Origin, head: &RequestHead) {
+    let ids = head.query("brokerid").next().unwrap_or_default();
+    let remaining = stage.brokers(0).count().saturating_sub(ids.split(',').count());
+    let is_replicated =
+        |image: &MetadataImage| partitions(image).any(|(_, _, state)| state.replicas.len() >= BROKERS_MIN);
+    if remaining < BROKERS_MIN && stage.newest_image(0).is_some_and(is_replicated) {
+        stage.violate(
+            DRAIN,
+            operator,
+            format!("it drains the brokers {ids}, although at most {remaining} would remain"),
+        );
+    }
 }
 
 impl OperatorChecker {
@@ -309,6 +324,11 @@ impl Checker for OperatorChecker {
             Observation::Event(event) if event.name == TICK => self.tick(stage),
             Observation::Event(event) if event.name == "acknowledged" => {
                 self.acknowledged.extend(event.integer("number").map(i64::cast_unsigned));
+            }
+            Observation::HttpSent(_, HttpEffect::Request(head, _))
+                if head.uri.path().ends_with("/remove_broker") =>
+            {
+                judge_drain(stage, origin, head)
             }
             Observation::Request(Request::DeleteTopics(request)) => {
                 let mut names =

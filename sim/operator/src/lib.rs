@@ -46,7 +46,10 @@ const STOP: CheckCode = CheckCode::new(
     "STOP",
     "a planned restart took a partition below min.insync.replicas, or the quorum below a majority",
 );
-const DRAIN: CheckCode = CheckCode::new("DRAIN", "a broker was removed while it had replicas");
+const DRAIN: CheckCode = CheckCode::new(
+    "DRAIN",
+    "a broker was removed while it had replicas, or drained although too few would remain",
+);
 const DELETE: CheckCode =
     CheckCode::new("DELETE", "a topic, a volume or a record was deleted without an order");
 const IDENTITY: CheckCode =

@@ -104,7 +104,8 @@ impl Model for Shared {
             (method, _) => panic!("the model has no {method} for {path:?}"),
         };
         store.is_serving = false;
-        Ok(Reply::Response(status, Text(body.to_string().into())))
+        // Kubernetes ends each body with a newline.
+        Ok(Reply::Response(status, Text(format!("{body}\n").into())))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::store::Store;
 
 pub(crate) const CLUSTER: &str = "my";
 /// The replication factor of the load.
-const BROKERS_MIN: usize = 3;
+pub(crate) const BROKERS_MIN: usize = 3;
 /// The number of changes in the time of the user is about this.
 const CHANGES: u64 = 8;
 

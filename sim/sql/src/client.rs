@@ -16,7 +16,7 @@ use crate::shared::Shared;
 
 const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// Statements or a pull query for one server.
+/// Statements, a pull query or the path of a GET request, for one server.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub(crate) server: u32,
@@ -82,15 +82,18 @@ struct Client<S, H> {
 
 impl<S: Script<H>, H> Client<S, H> {
     fn send(&mut self, cx: &mut Cx<'_, ()>, request: Request) {
-        let (path, body) = match request.sql.starts_with("SELECT") {
-            true => ("query-stream", json!({"sql": request.sql})),
-            false => ("ksql", json!({"ksql": request.sql})),
+        let (method, path, body) = match request.sql.as_str() {
+            path if path.starts_with('/') => (Method::GET, path, String::new()),
+            sql if sql.starts_with("SELECT") => {
+                (Method::POST, "/query-stream", json!({"sql": sql}).to_string())
+            }
+            sql => (Method::POST, "/ksql", json!({"ksql": sql}).to_string()),
         };
-        let target = format!("{}/{path}", url(&servers::name(request.server)));
-        let mut head = RequestHead::new(Method::POST, target.parse().expect("a URL"));
+        let target = format!("{}{path}", url(&servers::name(request.server)));
+        let mut head = RequestHead::new(method, target.parse().expect("a URL"));
         // Some requests are given up before the server does so.
         head.timeout = Duration::from_millis(500 + cx.rng.below(2_500));
-        self.pending.insert(cx.request(head, Body::Full(body.to_string().into())), request);
+        self.pending.insert(cx.request(head, Body::Full(body.into())), request);
     }
 
     fn on_outcome(&mut self, cx: &mut Cx<'_, ()>, request: Request, outcome: Collected) {

@@ -112,8 +112,11 @@ impl Consumer {
             }
             Operation::Poll => {
                 let record = |offset| json!({"topic": TOPIC, "partition": 0, "offset": offset, "key": null, "value": offset});
-                let records = beginning((self.position.unwrap_or(0)..RECORDS).map(record));
-                Step::write(Method::GET, format!("{path}/records?timeout=200"), Value::Null, 200)
+                // A record has about 65 bytes, and a page has at least one.
+                let (limit, most) =
+                    pick(rng, &[("", usize::MAX), ("&max_bytes=1", 1), ("&max_bytes=150", 2)]);
+                let records = beginning((self.position.unwrap_or(0)..RECORDS).take(most).map(record));
+                Step::write(Method::GET, format!("{path}/records?timeout=200{limit}"), Value::Null, 200)
                     .returning(records)
             }
             Operation::Commit => {

@@ -148,6 +148,9 @@ impl SqlChecker {
             return Err(Problem::waiting(sentence.into()));
         }
         self.check_catalogs(&history)?;
+        if let Some(id) = history.unlisted.first() {
+            return Err(Problem::new(LOST, "/status", format!("it does not list the command {id}")));
+        }
         if let Some(statement) = self.pipeline.statements.get(history.deployed) {
             return Err(Problem::waiting(format!("no server has acknowledged {statement}")));
         }

@@ -48,6 +48,8 @@ struct History {
     created: BTreeMap<String, String>,
     /// The same for texts that must not be there.
     dropped: BTreeMap<String, String>,
+    /// The ids of acknowledged commands that `/status` has not listed yet.
+    unlisted: BTreeSet<String>,
     /// How far the query that keeps failing has come.
     poison: Progress,
 

@@ -54,6 +54,7 @@ pub(super) enum Progress {
     Absent,
     Creating,
     Failing,
+    Explaining,
     Terminating,
     Terminated,
 }
@@ -64,13 +65,14 @@ impl Progress {
         match self {
             Self::Creating => Some("no server has acknowledged the failing query"),
             Self::Failing => Some("no server shows that the failing query is quarantined"),
+            Self::Explaining => Some("no server shows the errors of the quarantined query"),
             Self::Terminating => Some("no server has acknowledged the end of the quarantined query"),
             Self::Absent | Self::Terminated => None,
         }
     }
 }
 
-/// Creates the query, waits until `SHOW QUERIES` says that it is quarantined, and terminates it.
+/// Creates the query, waits until `SHOW QUERIES` says that it is quarantined and `EXPLAIN` says why, and terminates it.
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
     poison: Poison,
@@ -88,6 +90,7 @@ impl Script<History> for Operator {
         let statements = match history.poison {
             Progress::Creating if history.deployed > 0 => vec![self.poison.statement()],
             Progress::Failing => vec!["SHOW QUERIES;".to_owned()],
+            Progress::Explaining => vec![format!("EXPLAIN {};", self.query_id)],
             // TERMINATE cannot be repeated, so only the list shows whether one without a response has had an effect.
             Progress::Terminating => {
                 vec![format!("TERMINATE {};", self.query_id), "SHOW QUERIES;".to_owned()]
@@ -101,6 +104,12 @@ impl Script<History> for Operator {
         if history.poison == Progress::Creating {
             history.poison = Progress::Failing;
         }
+        if request.sql.starts_with("EXPLAIN") {
+            let mut errors = values[0][0]["queryDescription"]["queryErrors"].as_array().into_iter().flatten();
+            if errors.any(|error| !error.to_string().contains("quarantined")) {
+                history.poison = Progress::Terminating;
+            }
+        }
         if !request.sql.starts_with("SHOW") {
             return;
         }
@@ -109,7 +118,7 @@ impl Script<History> for Operator {
         match (history.poison, queries.find(|query| query["sinks"][0] == NAME)) {
             (Progress::Failing, Some(query)) if query["quarantined"] == true && query["state"] == "ERROR" => {
                 query["id"].as_str().unwrap_or_default().clone_into(&mut self.query_id);
-                history.poison = Progress::Terminating;
+                history.poison = Progress::Explaining;
             }
             (Progress::Terminating, None) => history.poison = Progress::Terminated,
             _ => {}

@@ -7,6 +7,7 @@ use super::pipeline::{KEYS, Pipeline};
 use crate::client::{Choices, Request, Script};
 
 const SCAN: &str = "SELECT k, n, top, attempt FROM totals";
+const STATUS: &str = "/status";
 
 /// Creates the pipeline. It repeats each statement until that is acknowledged.
 #[derive(Clone, Debug)]
@@ -80,7 +81,9 @@ impl Script<History> for Racer {
         servers.map(create).collect()
     }
 
-    fn on_success(&mut self, Request { server, sql }: Request, _: Vec<Value>, history: &mut History) {
+    fn on_success(&mut self, Request { server, sql }: Request, values: Vec<Value>, history: &mut History) {
+        history.unlisted.extend(values[0][0]["commandId"].as_str().map(str::to_owned));
+
         let (name, field) = self.names(server);
         if sql.starts_with("DROP") {
             history.dropped.insert(format!("\"{name}\""), sql);
@@ -122,10 +125,17 @@ impl Script<History> for Auditor {
         let statements =
             ["SHOW TYPES; SHOW STREAMS; SHOW TABLES; SHOW QUERIES;".to_owned(), format!("{SCAN};")];
         let servers = (0..choices.servers).filter(|_| history.is_healed);
-        servers.flat_map(|server| statements.clone().map(|sql| Request { server, sql })).collect()
+        let status = (history.is_healed && !history.unlisted.is_empty()).then(|| choices.any_server(STATUS));
+        servers
+            .flat_map(|server| statements.clone().map(|sql| Request { server, sql }))
+            .chain(status)
+            .collect()
     }
 
     fn on_success(&mut self, request: Request, values: Vec<Value>, history: &mut History) {
+        if request.sql == STATUS {
+            return history.unlisted.retain(|id| values[0]["commandStatuses"][id] != "SUCCESS");
+        }
         if request.sql.starts_with(SCAN) {
             history.pulled.extend(rows(&values).map(|row| row.to_string()));
             history.scans.insert(request.server, rows(&values).collect());
