@@ -128,6 +128,7 @@ const MENDED: &[(u64, &str)] = &[
         "a verification waited behind a request to a broker that was no longer the transaction coordinator",
     ),
     (621_000_000_326, "the same with a producer of transaction version 2"),
+    (20_003_118, "a checker took a group for empty while the join that had converted it was still waiting"),
 ];
 
 /// The same of worlds of one machine, and of clusters.

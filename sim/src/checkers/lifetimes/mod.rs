@@ -165,7 +165,7 @@ pub(crate) fn after_input(world: &mut World, node: NodeId) {
             }
             retention::sweep(cx, &state.topics, log, &mut due);
             if let Some(groups) = log.groups.as_ref().filter(|_| cx.process.node.coordinates(&log.name)) {
-                offsets::sweep(cx, groups, &state.members, &mut due);
+                offsets::sweep(cx, groups, state, &mut due);
                 members::sweep(cx, groups, state, &mut due);
             }
             if let Some(ids) = log.transactions.as_ref().filter(|_| cx.process.node.coordinates(&log.name)) {

@@ -6,11 +6,12 @@
 use klamm_core::probe::took_effect;
 use klamm_core::types::TopicPartition;
 use klamm_wire::group_records::{OffsetCommitKey, OffsetCommitValue};
+use klamm_wire::messages::Request;
 
+use super::NodeState;
 use super::clock::Due;
 use super::context::{About, Context};
 use super::groups::{Commit, Group, Groups};
-use super::members::Sessions;
 use crate::checkers::Check;
 
 const KEY: &str = "offsets.retention.minutes";
@@ -59,9 +60,12 @@ pub(super) fn removed(cx: &mut Context<'_>, groups: &Groups, key: &OffsetCommitK
 }
 
 /// Notes the offsets of empty groups whose time is over.
-pub(super) fn sweep(cx: &Context<'_>, groups: &Groups, sessions: &Sessions, due: &mut Vec<Due>) {
+pub(super) fn sweep(cx: &Context<'_>, groups: &Groups, state: &NodeState, due: &mut Vec<Due>) {
     for (id, group) in groups.by_id.iter().filter(|(_, group)| group.members.is_empty()) {
-        if sessions.is_joining(id) || group.classic.as_ref().is_some_and(|(it, _)| !it.members.is_empty()) {
+        // A join that converts a consumer group writes an empty classic group, and then waits in that.
+        let joins = |request: &Request| matches!(request, Request::JoinGroup(join) if join.group_id == *id);
+        let is_joining = state.members.is_joining(id) || state.connections.in_flight().any(joins);
+        if is_joining || group.classic.as_ref().is_some_and(|(it, _)| !it.members.is_empty()) {
             continue;
         }
         for (name, commit) in &group.offsets {
