@@ -1,10 +1,11 @@
 //! The guarantees of quarantine. A panic that ends a worker is a violation in every workload.
 
 use klamm_service::Halt;
-use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage};
+use klamm_sim_host::waivers::STALLED_START;
+use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, Time};
 
 use super::operator::{FOUND_QUARANTINED, LOOKED};
-use super::{FAULTY, STARTS_MAX};
+use super::{FAULTY, PROBATION_MS, STARTS_MAX};
 use crate::connect::workers::ABORTS;
 use crate::support::ERROR;
 
@@ -16,14 +17,23 @@ pub(super) const INNOCENT: CheckCode = CheckCode::new("INNOCENT", "a healthy con
 pub(super) struct QuarantineChecker {
     /// Since the end of the faults. Before it, the status topic may be unavailable, and a start is then not counted.
     aborts: u32,
+    /// When the faulty connector began its current start, if the offsets topic was offline then.
+    stalled_at: Option<Time>,
+    /// The aborts up to the last such start that has outlasted its probation.
+    forgotten: u32,
     /// What the operator still waits for.
     awaited: Option<String>,
 }
 
 impl Default for QuarantineChecker {
     fn default() -> Self {
-        Self { aborts: 0, awaited: Some("no worker has responded".into()) }
+        Self { aborts: 0, stalled_at: None, forgotten: 0, awaited: Some("no worker has responded".into()) }
     }
+}
+
+fn are_offsets_offline(stage: &Stage) -> bool {
+    let topic = stage.newest_image(0).and_then(|image| image.topic("connect-offsets"));
+    topic.is_some_and(|topic| topic.partitions.values().any(|partition| partition.leader.is_none()))
 }
 
 impl Checker for QuarantineChecker {
@@ -35,14 +45,29 @@ impl Checker for QuarantineChecker {
             Observation::Ended(Ending::Halted(Halt::Failed(_))) if stage.now() >= stage.faults_end() => {
                 self.aborts += 1;
                 stage.compared(CRASH_LOOP, 1);
+                if self
+                    .stalled_at
+                    .take()
+                    .is_some_and(|time| time.after_ms(PROBATION_MS.into()) <= stage.now())
+                {
+                    self.forgotten = self.aborts;
+                }
+
                 // One start may have begun, without being counted, before the faults have ended.
-                if self.aborts > STARTS_MAX + 1 {
+                if self.aborts > STARTS_MAX + 1
+                    && !stage.waives(&STALLED_START, self.aborts - self.forgotten <= STARTS_MAX)
+                {
                     stage.violate(
                         CRASH_LOOP,
                         origin,
                         format!("it has ended {} workers without any fault", self.aborts),
                     );
                 }
+            }
+            Observation::Event(event)
+                if event.text("connector") == Some(FAULTY) && event.text("state") == Some("unassigned") =>
+            {
+                self.stalled_at = are_offsets_offline(stage).then(|| stage.now());
             }
             Observation::Event(event) if event.name == LOOKED => {
                 stage.compared(INNOCENT, 1);
