@@ -155,7 +155,8 @@ impl Checker for QueriesChecker {
         let entries = store.range(&KeyRange::all(), Direction::Forward, usize::MAX).expect("it is in memory");
         let has_state = entries.iter().any(|(key, _)| owner(&String::from_utf8_lossy(key)) == Some(NAMES[0]));
         // Otherwise the server has not read the statement yet, or is still stopping the query.
-        let has_ended = metrics.to_string().lines().all(|line| owner(line) != Some(NAMES[0]));
+        let text = metrics.to_string();
+        let has_ended = NAMES.map(|name| text.lines().any(|line| owner(line) == Some(name))) == [false, true];
         if has_state && has_ended {
             stage.violate(
                 UNRELATED,
