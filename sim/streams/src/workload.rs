@@ -20,6 +20,8 @@ use crate::check::{CHECKS, Expect, no_item_is_lost};
 
 /// The name of this empty topic carries the seed of the topology from [`Workload::clusters`] to [`Workload::start`].
 const SEED_TOPIC: &str = "topology-";
+/// The offsets of all tasks of a thread, with their metadata, are one batch.
+const COMMIT_BYTES_MAX: i32 = 8 << 10;
 
 static BUGS: LazyLock<Vec<Bug>> = LazyLock::new(|| {
     let of_runtime = Flaw::ALL.iter().map(|flaw| Bug::new(flaw.slug(), flaw.description()));
@@ -59,6 +61,10 @@ impl Workload for Streams {
     fn configure(&self, random: &mut Stream, config: &mut Config) {
         configure_broker(random, config);
         config.cleaner_enable = random.chance(400_000);
+
+        let topic = &mut config.topic;
+        topic.max_message_bytes = topic.max_message_bytes.max(COMMIT_BYTES_MAX);
+        topic.segment_bytes = topic.segment_bytes.max(COMMIT_BYTES_MAX);
     }
 
     fn start(&self, stage: &mut Stage) -> Box<dyn Activity> {

@@ -71,18 +71,17 @@ impl Workload for Registries {
         let topic = Topic::new(TOPIC, 1)
             .config("cleanup.policy", "compact")
             .config("segment.ms", draw.between(300, 2_000))
+            .config("max.compaction.lag.ms", *draw.random.pick(&[EAGER_MS, EAGER_MS, i64::MAX]))
             .config("min.cleanable.dirty.ratio", "0.1");
         vec![cluster.topic(topic)]
     }
 
     fn configure(&self, random: &mut Stream, config: &mut Config) {
         config.cleaner_backoff_ms = 500;
-        // As defaults, these also apply to a topic that the registry creates.
+        // As a default, the retention also applies if the registry creates the topic first.
         if random.chance(250_000) {
             config.cleaner_backoff_ms = EAGER_MS;
-            let topic = &mut config.topic;
-            (topic.delete_retention_ms, topic.min_compaction_lag_ms, topic.max_compaction_lag_ms) =
-                (EAGER_MS, 0, EAGER_MS);
+            config.topic.delete_retention_ms = EAGER_MS;
         }
     }
 
