@@ -44,13 +44,16 @@ const TEAMS: [&str; 2] = ["hr", "shop"];
 const PASSWORDS: [&str; 2] = ["first-password", "second-password"];
 const MECHANISM: Mechanism = Mechanism::Scram(SCRAM);
 
-const BUGS: [Bug; 6] = [
+const IGNORES_SUPER_USERS: Bug =
+    Bug::new("super-users-ignored", "the services do not follow the brokers' super users");
+const BUGS: [Bug; 7] = [
     Bug::new("login-never-expires", "a service verifies a password only once"),
     Bug::new("route-unchecked", "the permission of a route is not checked"),
     Bug::new("request-outlives-access", "a request continues after its user was removed"),
     Bug::new("rights-lent", "a service calls another one with its own permissions"),
     Bug::new("owner-checked-once", "a connector keeps the permissions that it has used once"),
     Bug::new("abandoned-change-unaudited", "a change whose client has left is not audited"),
+    IGNORES_SUPER_USERS,
 ];
 const FLAWS: [AccessFlaw; 6] = [
     AccessFlaw::LoginNeverExpires,
@@ -98,12 +101,16 @@ impl Workload for Access {
         let max_age_ms = stage.draw().between(1_500, 2_500);
         let flaw = BUGS.iter().zip(FLAWS).find(|(bug, _)| stage.has_bug(bug.name)).map(|(_, flaw)| flaw);
 
+        let super_users =
+            stage.has_bug(IGNORES_SUPER_USERS.name).then(|| ("super.users", "User:other".into()));
+
         let mut processes = Vec::new();
         for (service, instances) in services(stage) {
             let access = AccessConfig {
                 mechanism: Some(MECHANISM),
                 max_age_ms,
                 flaw,
+                overrides: super_users.clone().into_iter().collect(),
                 ..AccessConfig::new(service, true)
             };
             processes.extend(instances.into_iter().take(2).map(|process| process.guarded(access.clone())));
