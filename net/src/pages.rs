@@ -78,6 +78,11 @@ impl LocalPages {
 #[derive(Clone, Copy, Debug)]
 pub struct Visitor(pub SocketAddr);
 
+/// The subject of the verified client certificate of a request's connection.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct CertificateSubject(pub Option<klamm_wire::Str>);
+
 type Inspected = Pin<Box<dyn Future<Output = ()> + Send>>;
 type Inspection = Box<dyn FnOnce(&Node) + Send>;
 

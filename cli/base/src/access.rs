@@ -315,7 +315,7 @@ mod tests {
     use super::*;
 
     fn explained(rules: &[(&str, Permission, PatternType)]) -> (String, Option<String>) {
-        let mut acls = Acls::default();
+        let mut acls = klamm_core::security::acl::Acls::default();
         for (id, (name, permission, pattern)) in (1..).zip(rules) {
             let acl = Acl {
                 resource_type: ResourceType::Topic,
@@ -326,7 +326,7 @@ mod tests {
                 operation: Operation::Write,
                 permission: *permission,
             };
-            acls.insert(Uuid([id; 16]), acl);
+            acls.insert(klamm_wire::Uuid([id; 16]), acl);
         }
         let asker = Asker { principal: Principal::user("alice"), host: Host::parse("10.0.0.5") };
         let resource = parse_resource("topic:orders").expect("a topic");

@@ -90,6 +90,13 @@ impl ConsoleOptions {
     fn run(self, context: &Context) -> Outcome {
         let config = self.config()?;
         self.services.give_to_console()?;
+        if klamm_cli_base::console::has_certificate_login() {
+            return Err(Failure::new(
+                Exit::Usage,
+                "cannot use --certificate-login",
+                "only the console of `klamm serve` has it",
+            ));
+        }
         let (admission, generated) = self.admission()?;
         // The console outlives outages of its cluster, so it also starts during one.
         if let Err(failure) = self.cluster.knock() {

@@ -137,8 +137,12 @@ impl Visit<'_> {
             properties.push(("url".into(), instances(&known.url).join(",")));
             properties.push(match login.grant {
                 Some(_) => ("bearer.auth.token".into(), login.password.clone()),
-                None => ("basic.auth.user.info".into(), format!("{}:{}", login.user, login.password)),
+                None => ("basic.auth.user.info".into(), login.user_info()),
             });
+            if let Some(delegation) = &login.delegation {
+                instances(&known.url).iter().all(|url| url.starts_with("https:")).then_some(())?;
+                properties.push(("klamm.on.behalf.of".into(), delegation.actor.clone()));
+            }
             let properties = properties
                 .into_iter()
                 .map(|(key, value)| (format!("schema.registry.{key}"), value))
@@ -159,13 +163,21 @@ impl Visit<'_> {
         let login = &self.session.login;
         let credentials = match login.grant {
             Some(_) => format!("Bearer {}", login.password),
-            None => format!("Basic {}", STANDARD.encode(format!("{}:{}", login.user, login.password))),
+            None => format!("Basic {}", STANDARD.encode(login.user_info())),
         };
         let mut authorization =
             HeaderValue::try_from(credentials).expect("base64 and tokens are valid in a header");
         authorization.set_sensitive(true);
         let client = self.console.remotes.of(which, &known.properties)?;
-        Ok(Remote { service: which, urls: instances(&known.url), client, authorization, timeout: TIMEOUT })
+        let on_behalf_of = login.delegation.as_ref().map(|delegation| delegation.actor.clone());
+        Ok(Remote {
+            service: which,
+            on_behalf_of,
+            urls: instances(&known.url),
+            client,
+            authorization,
+            timeout: TIMEOUT,
+        })
     }
 }
 
@@ -194,6 +206,8 @@ pub(crate) struct Remote {
     urls: Vec<String>,
     client: Client,
     authorization: HeaderValue,
+    /// With it, the credentials are those of the node.
+    on_behalf_of: Option<String>,
     timeout: Duration,
 }
 
@@ -266,6 +280,9 @@ impl Remote {
                 Request::builder().method(&method).uri(format!("{url}{path}")).header(ACCEPT, accept);
             if let Some(authorization) = authorization {
                 request = request.header(AUTHORIZATION, authorization);
+                if let Some(actor) = &self.on_behalf_of {
+                    request = request.header("klamm-on-behalf-of", actor);
+                }
             }
             if body.is_some() {
                 request = request.header(CONTENT_TYPE, JSON);
@@ -276,7 +293,11 @@ impl Remote {
         for url in &self.urls {
             let exchange = async {
                 let response = self.client.send(request(url, None)?).await?;
-                if response.status() != StatusCode::UNAUTHORIZED {
+                let may_delegate =
+                    url.starts_with("https:") && response.headers().contains_key("klamm-access");
+                if response.status() != StatusCode::UNAUTHORIZED
+                    || self.on_behalf_of.is_some() && !may_delegate
+                {
                     return Ok(response);
                 }
                 self.client.send(request(url, Some(&self.authorization))?).await

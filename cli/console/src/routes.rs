@@ -80,6 +80,7 @@ const ROUTES: &[(&str, Route)] = &[
     ("/console.js", Asset(include_str!("assets/console.js"))),
     ("/first", Other(auth::first_route)),
     ("/login", Other(auth::login_route)),
+    (auth::certificate::PATH, Other(auth::certificate::route)),
     (auth::START_PATH, Other(auth::start_route)),
     (auth::CALLBACK_PATH, Other(auth::callback_route)),
     ("/logout", Other(auth::logout_route)),

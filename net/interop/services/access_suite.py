@@ -20,7 +20,7 @@ CREATE SOURCE CONNECTOR `{0}-users` WITH ('connector.class'='Datagen', 'quicksta
 
 @functools.cache
 def platform():
-    secured = Secured(settings={"connections.max.reauth.ms": 6000, "klamm.audit.file": f"{WORK}/audit.jsonl"})
+    secured = Secured("--certificate-login", settings={"connections.max.reauth.ms": 6000, "klamm.audit.file": f"{WORK}/audit.jsonl"})
     for user, *roles in [("alice", "owner:payroll"), ("bob", "owner:shop"), ("nobody",), ("root", "admin")]:
         secured.add(user, *roles)
     secured.call("alice", "POST", "registry", "/subjects/payroll-value/versions", {"schema": SCHEMA}, status=200)
@@ -185,6 +185,15 @@ def certificates():
     true("payroll" in secured.call(None, "POST", "sql", "/ksql", {"ksql": "SHOW TOPICS;"}, tls=tls, status=200).body.decode(), "and so has SQL")
     secured.call(None, "GET", "balancer", PATHS["balancer"], tls=tls, status=403)
 
+    console = secured.ready["console"]
+    secured.call(None, "POST", console, "/login/certificate", status=401)
+    cookie = secured.call(None, "POST", console, "/login/certificate", tls=tls, status=303).headers["Set-Cookie"].split(";")[0]
+    foreign = secured.call("bob", "POST", "registry", "/subjects/shop-own/versions", {"schema": SCHEMA.replace("salary", "turnover")}).json()["id"]
+    secured.klamm("produce", "payroll-mixed", text=f"\0\0\0\0\1\2x\n\0\0\0\0{chr(foreign)}\2x\n")
+    for path, own, other in [("/topics", "payroll", "shop"), ("/schemas", "payroll-value", "shop"), ("/records?topic=payroll-mixed", "salary", "turnover")]:
+        page = secured.call(None, "GET", console, path, headers={"Cookie": cookie}, status=200).body.decode()
+        true(own in page and other not in page, f"{path} shows only what is hers: {page[-1000:]}")
+
 
 @check("several-instances", limit=300)
 def instances():
@@ -213,8 +222,8 @@ def audit_log():
     equal([it for it in map(json.loads, secured.records("_klamm_audit")) if it["result"] == "denied" and "klamm-" in it["principal"]], [],
           "the denials of services")
 
-    for index in range(500):
-        secured.call("nobody", "GET", "registry", f"/subjects/flood%0A{index}/versions", status=403)
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(lambda index: secured.call("nobody", "GET", "registry", f"/subjects/flood%0A{index}/versions", status=403), range(500)))
     secured.klamm("topic", "create", "after-the-flood")
     secured.audited(resource="topic:after-the-flood")
     with open(f"{WORK}/audit.jsonl", encoding="utf-8") as file:

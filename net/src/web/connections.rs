@@ -23,7 +23,7 @@ use klamm_core::config::HttpSettings;
 use klamm_core::time::Timestamp;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
-use crate::pages::Visitor;
+use crate::pages::{CertificateSubject, Visitor};
 use crate::platform::Platform;
 use crate::tls::{ListenerTls, Places, Secured};
 
@@ -183,12 +183,12 @@ impl<P: Platform> Connections<P> {
 
     /// Answers the requests of one connection.
     async fn converse(self: &Arc<Self>, stream: P::Stream, visitor: Visitor, connection: &Arc<Connection>) {
-        let stream = match &self.tls {
-            None => Secured::Plain(stream),
+        let (stream, subject) = match &self.tls {
+            None => (Secured::Plain(stream), None),
             Some((tls, name)) => {
                 let client = visitor.0.ip().to_canonical().to_string();
                 match tls.accept(&self.platform, stream, &self.handshakes, (&client, name)).await {
-                    Some((stream, _)) => stream,
+                    Some(accepted) => accepted,
                     None => return,
                 }
             }
@@ -196,6 +196,7 @@ impl<P: Platform> Connections<P> {
         let (own, connection) = (self.clone(), connection.clone());
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(visitor);
+            request.extensions_mut().insert(CertificateSubject(subject.clone()));
             own.clone().answer(request, connection.clone())
         });
         let mut builder = http1::Builder::new();

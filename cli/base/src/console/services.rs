@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use axum::http::Uri;
@@ -16,6 +17,13 @@ use crate::schemas::{RegistryOptions, URL_KEY};
 const HEADING: &str = "Services in the console";
 
 static KNOWN: Mutex<BTreeMap<&'static str, Service>> = Mutex::new(BTreeMap::new());
+
+static CERTIFICATE_LOGIN: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process has `--certificate-login`.
+pub fn has_certificate_login() -> bool {
+    CERTIFICATE_LOGIN.load(Ordering::Relaxed)
+}
 
 /// Where a service is.
 #[derive(Clone)]
@@ -75,6 +83,9 @@ pub struct ServiceOptions {
     /// A properties file with the issuer and client.id of an OpenID Connect provider, for single sign-on
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     oidc_config: Option<PathBuf>,
+    /// Let visitors of a broker's console log in with their client certificates
+    #[arg(long, help_heading = HEADING)]
+    certificate_login: bool,
 }
 
 impl ServiceOptions {
@@ -84,6 +95,7 @@ impl ServiceOptions {
     /// A URL or a setting is invalid, or a file cannot be read.
     pub fn give_to_console(&self) -> Outcome {
         self.oidc_config.as_deref().map(super::SingleSignOn::install).transpose()?;
+        CERTIFICATE_LOGIN.fetch_or(self.certificate_login, Ordering::Relaxed);
         self.registry.give_to_console()?;
         let registry = self.registry.properties()?;
         let url = registry.iter().rfind(|(key, _)| key == URL_KEY).map(|(_, url)| url.clone());

@@ -95,7 +95,30 @@ impl Door {
         })
     }
 
-    fn at(config: &Config, listener: &Listener, wanted: &[Mechanism]) -> Result<Self, &'static str> {
+    /// How a client gets in with a delegation token.
+    pub(super) fn with_delegation_token(&self, id: &str, password: &str) -> Result<ClusterOptions, Failure> {
+        let module = format!(
+            r#"org.apache.kafka.common.security.scram.ScramLoginModule required username="{id}" password="{password}" tokenauth="true";"#
+        );
+        let own = [
+            ("security.protocol", self.protocol.name()),
+            ("sasl.mechanism", self.mechanisms[0].name()),
+            ("sasl.jaas.config", &module),
+        ];
+        let pairs = own
+            .into_iter()
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .chain(self.tls.iter().cloned());
+        Ok(ClusterOptions::of(&self.address)
+            .with(ClientProperties::given(pairs.collect())?)?
+            .within_ms(Some(REQUEST_TIMEOUT_MS)))
+    }
+
+    pub(super) fn at(
+        config: &Config,
+        listener: &Listener,
+        wanted: &[Mechanism],
+    ) -> Result<Self, &'static str> {
         let protocol = config.security_protocol(&listener.name);
         let known = config.sasl.listeners.get(&listener.name);
         let is_known = |mechanism: &Mechanism| known.is_some_and(|known| known.contains_key(mechanism));

@@ -183,7 +183,7 @@ fn login_page(console: &Console, refusal: &str) -> Page {
         label { span { "Password" } input type="password" name="password" autocomplete="current-password" required; }
         button.primary { "Log in" }
     };
-    Page::new("Log in", html! { (form(refusal, "/login", user, &rest)) (super::single_sign_on::button()) })
+    Page::new("Log in", html! { (form(refusal, "/login", user, &rest)) (super::single_sign_on::button()) (super::certificate::button()) })
         .lead(lead)
 }
 
@@ -261,7 +261,7 @@ async fn authenticate(
 }
 
 /// Begins a session on the first page.
-fn let_in(console: &Console, caller: &Caller, login: Login) -> Response {
+pub(super) fn let_in(console: &Console, caller: &Caller, login: Login) -> Response {
     let sampler = console.samplers.of(&login.asker.principal);
     let cookie = console.sessions.begin(login, sampler, sessions::is_secure(&caller.site, &caller.headers));
     ([(SET_COOKIE, cookie)], Redirect::to("/")).into_response()

@@ -1,5 +1,6 @@
 //! Logins, sessions and permissions.
 
+pub(crate) mod certificate;
 mod door;
 mod entry;
 mod passwords;

@@ -213,11 +213,11 @@ fn cookie(caller: &Caller, value: &str, seconds: u32) -> String {
     format!("{COOKIE}={value}; Path={START_PATH}; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}")
 }
 
-fn refused(why: impl std::fmt::Display) -> Failure {
+pub(super) fn refused(why: impl std::fmt::Display) -> Failure {
     Failure::new(Exit::Failure, "Login failed", why)
 }
 
-fn failed(failure: &Failure) -> Response {
+pub(super) fn failed(failure: &Failure) -> Response {
     let body = html! { (ui::notice(Tone::Bad, &ui::name(&ui::capitalized(&failure.why)))) p { (ui::button("/login", "Back to the login")) } };
     (StatusCode::UNAUTHORIZED, ui::bare(Page::new("Login failed", body))).into_response()
 }

@@ -27,6 +27,8 @@ pub(crate) struct Login {
     /// For the services. With `grant`, it is the access token.
     pub(crate) password: String,
     pub(crate) grant: Option<super::single_sign_on::Grant>,
+    /// After a login with a certificate, in place of the password.
+    pub(crate) delegation: Option<super::certificate::Delegation>,
     pub(crate) groups: klamm_access::Groups,
     /// How the cluster is reached on behalf of this user.
     pub(crate) options: ClusterOptions,
@@ -61,6 +63,7 @@ impl Login {
             user,
             password: password.to_owned(),
             grant: None,
+            delegation: None,
             groups: Default::default(),
             options,
             asker,
@@ -69,7 +72,18 @@ impl Login {
         }
     }
 
+    /// `USER:PASSWORD` for the services.
+    pub(crate) fn user_info(&self) -> String {
+        self.delegation.as_ref().map_or_else(
+            || format!("{}:{}", self.user, self.password),
+            |delegation| delegation.sender.clone(),
+        )
+    }
+
     pub(crate) async fn standing(&self, console: &Console) -> Standing {
+        if self.delegation.as_ref().is_some_and(|delegation| delegation.expires_at <= Instant::now()) {
+            return Standing::Revoked;
+        }
         if let Some(grant) = &self.grant {
             return if Instant::now() < grant.expires_at { Standing::Valid } else { Standing::Revoked };
         }

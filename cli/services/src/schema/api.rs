@@ -27,6 +27,8 @@ impl Api {
     /// Reads Confluent's client properties. Without a URL, the registry is on this machine.
     pub(super) fn new(mut properties: Vec<(String, String)>) -> Result<Self, Failure> {
         properties.insert(0, (URL_KEY.into(), DEFAULT_URL.into()));
+        // The console sets it for a visitor without a password.
+        let actor = properties.extract_if(.., |(key, _)| key == "schema.registry.klamm.on.behalf.of").last();
         let tls = properties.extract_if(.., |(key, _)| key.starts_with(TLS_PREFIX));
         let tls: Vec<_> = tls.map(|(key, value)| (key.replacen(TLS_PREFIX, "ssl.", 1), value)).collect();
         for (key, value) in properties.iter().filter(|(key, _)| !Settings::is_key(key)) {
@@ -35,7 +37,11 @@ impl Api {
         }
         let invalid = |why| Failure::new(Exit::Usage, "cannot use the schema registry", why);
         let settings = Settings::from_properties(properties.iter().map(|(key, value)| (&**key, &**value)));
-        let settings = settings.map_err(invalid)?.ok_or_else(|| invalid("the URL is empty".into()))?;
+        let mut settings = settings.map_err(invalid)?.ok_or_else(|| invalid("the URL is empty".into()))?;
+        if let Some((key, actor)) = actor {
+            let actor = klamm_service::access::Actor::decode(actor.as_bytes());
+            settings.on_behalf_of = Some(actor.ok_or_else(|| invalid(format!("{key} is invalid")))?);
+        }
         if !tls.is_empty() && settings.urls.iter().any(|url| !url.starts_with("https:")) {
             return Err(invalid(format!("{TLS_PREFIX}* needs an https URL")));
         }
@@ -44,6 +50,9 @@ impl Api {
 
     /// Tries the instances in turn, until one responds.
     pub(super) fn call(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Error> {
+        if self.settings.on_behalf_of.is_some() {
+            return Err(Error::Unavailable("only records are converted on behalf of another user".into()));
+        }
         let mut reasons = Vec::new();
         for url in &self.settings.urls {
             match self.http.json(

@@ -17,6 +17,7 @@ use crate::access::{parse_resource, rules, told};
 use crate::certificates::Certificates;
 use crate::client_properties::ClientProperties;
 use crate::connection::{AdminSession, ClusterOptions, all_or_failure};
+use crate::console::has_certificate_login;
 use crate::exit::{Exit, Failure, Outcome};
 use crate::logging::say;
 use crate::profiles::{Profiles, SERVERS};
@@ -112,6 +113,7 @@ impl Secure {
             // They have no authentication, and name all topics and groups.
             ("klamm.metrics.enable", "false"),
             ("group.initial.rebalance.delay.ms", "0"),
+            ("klamm.http.ssl.client.auth", if has_certificate_login() { "requested" } else { "none" }),
         ]);
         for (key, value) in defaults {
             if given.get(&key).is_none() {
@@ -132,6 +134,12 @@ impl Secure {
         let admin = &mut AdminSession::quiet(&options, "klamm-secure")?;
         if self.files().file(ADMINISTRATOR).is_err() {
             self.files().save(ADMINISTRATOR, &self.add_user(admin, ADMINISTRATOR, &Scram::ALL)?)?;
+        }
+
+        // The console presents the node's password to the services, which verify passwords with SCRAM.
+        if let Some(password) = options.properties.get("sasl.password").filter(|_| has_certificate_login()) {
+            let change = NewUser::new(NODE_USER, Scram::Sha512, password, None)?.into_change();
+            all_or_failure("cannot add a user", admin.alter_users(vec![change])?)?;
         }
 
         let provision = |service: &&str| {
