@@ -52,6 +52,17 @@ def klamm(release, *arguments, text="", code=0):
     return cluster().run(adopted(PROGRAM), *arguments, "-b", f"{release}-klamm.default.svc.cluster.local:9092", text=text, code=code)
 
 
+def secret(release, name, key):
+    return cluster().kubectl("get", "secret", f"{release}-klamm-{name}", "-o", f'go-template={{{{index .data "{key}" | base64decode}}}}')
+
+
+def client(release, password):
+    return ["--command-config", cluster().write("client.properties", f"""security.protocol=SASL_SSL
+        ssl.truststore.location={cluster().write("ca.pem", secret(release, "tls", "ca.crt"))}
+        sasl.mechanism=PLAIN
+        sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="{password}";""")]
+
+
 def produce(release, stop):
     """Writes numbers with acks=all until it is stopped, and returns how many."""
     for batch in range(BATCHES_MAX):
@@ -129,23 +140,14 @@ def tls_and_sasl():
     deploy("safe", **values)
     rolled_out("safe")
 
-    def secret(name, key):
-        return cluster().kubectl("get", "secret", f"safe-klamm-{name}", "-o", f'go-template={{{{index .data "{key}" | base64decode}}}}')
-
-    def client(password):
-        return ["--command-config", cluster().write("client.properties", f"""security.protocol=SASL_SSL
-            ssl.truststore.location={cluster().write("ca.pem", secret("tls", "ca.crt"))}
-            sasl.mechanism=PLAIN
-            sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="{password}";""")]
-
-    password = secret("admin", "admin-password")
-    true(klamm("safe", "topic", "list", *client("wrong"), code=None).returncode != 0, "a wrong password is refused")
+    password = secret("safe", "admin", "admin-password")
+    true(klamm("safe", "topic", "list", *client("safe", "wrong"), code=None).returncode != 0, "a wrong password is refused")
     cluster().run(adopted(PROGRAM), "kafka-configs", "--bootstrap-server", "safe-klamm.default.svc.cluster.local:9092",
                   "--alter", "--entity-type", "users", "--entity-name", "registry",
-                  "--add-config", "SCRAM-SHA-512=[password=secret]", *client(password))
+                  "--add-config", "SCRAM-SHA-512=[password=secret]", *client("safe", password))
     deploy("safe", **values, services={"registry": {"enabled": True, "existingSecret": "registry"}})
     cluster().kubectl("rollout", "status", "deployment/safe-klamm-registry", "--timeout=5m")
-    true("_schemas" in klamm("safe", "topic", "list", *client(password)).stdout, "the upgrade has kept the password, and the registry logs in")
+    true("_schemas" in klamm("safe", "topic", "list", *client("safe", password)).stdout, "the upgrade has kept the password, and the registry logs in")
     uninstall("safe")
 
 
@@ -166,11 +168,11 @@ def secured_services():
     deploy("team", replicas=1, controllers=1, tls={"enabled": True}, sasl={"enabled": True}, console={"enabled": True}, services=chosen)
     for name in SERVICES:
         cluster().kubectl("rollout", "status", f"deployment/team-klamm-{name}", "--timeout=5m")
-    cluster().kubectl("exec", "team-klamm-0", "--", "bash", "-c", "echo secret | klamm user add shop --role owner:shop")
-    authority = cluster().kubectl("get", "secret", "team-klamm-tls", "-o", 'go-template={{index .data "ca.crt" | base64decode}}')
+    admin = client("team", secret("team", "admin", "admin-password"))
+    klamm("team", "user", "add", "shop", "--role", "owner:shop", *admin, text="secret\n")
 
     def status(address, *arguments):
-        return cluster().run("curl", "-sS", "--noproxy", "*", "--cacert", cluster().write("ca.pem", authority), "-o", "response", "-w", "%{http_code}",
+        return cluster().run("curl", "-sS", "--noproxy", "*", "--cacert", "ca.pem", "-o", "response", "-w", "%{http_code}",
                              "-H", "Content-Type: application/json", f"https://{address}", *arguments).stdout
 
     for name, port in zip(SERVICES, [8081, 8082, 8083, 8088, 9090]):
@@ -182,7 +184,7 @@ def secured_services():
     statements = """CREATE STREAM shop_s (n INT) WITH (KAFKA_TOPIC='shop-s', PARTITIONS=1, VALUE_FORMAT='AVRO'); INSERT INTO shop_s VALUES (7);
         CREATE SOURCE CONNECTOR `shop-users` WITH ('connector.class'='Datagen', 'quickstart'='users', 'kafka.topic'='shop-users', 'iterations'='1');"""
     equal(status("team-klamm-sql.default.svc.cluster.local:8088/ksql", "-u", "shop:secret", "-d", json.dumps({"ksql": statements})), "200", "SQL")
-    cluster().wait(lambda: "subject:payroll" in cluster().kubectl("exec", "team-klamm-0", "--", "klamm", "consume", "_klamm_audit", "-s", "-e"),
+    cluster().wait(lambda: "subject:payroll" in klamm("team", "consume", "_klamm_audit", "-s", "-e", *admin).stdout,
                    "the denial is in the audit log")
     uninstall("team")
 
