@@ -266,12 +266,15 @@ fn a_secured_broker_sees_the_callers_credentials_and_gets_no_open_service() {
          listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
          required username=\"own\" password=\"x\" user_own=\"x\" user_alice=\"secret\";\n";
     std::fs::write(directory.path().join("server.properties"), config).unwrap();
-    let (code, errors) =
-        Process::start(directory.path(), "--config server.properties --data data --with all").wait();
-    assert!(code == 2 && errors.contains("first client listener uses PLAINTEXT"), "{errors}");
+    let mut process =
+        Process::start(directory.path(), "--config server.properties --data data --with writer -o json");
+    let panel = process.panel();
+    let beside = panel["services"]["writer"].as_str().unwrap();
+    assert_eq!(get(beside, "/", "").0, 401);
+    let (status, body) = get(beside, "/", "authorization: Basic YWxpY2U6c2VjcmV0\r\n");
+    assert!(status == 403 && body.contains("declares no permission"), "{status} {body}");
 
-    let mut process = Process::start(directory.path(), "--config server.properties --data data -o json");
-    let port = process.panel()["address"].as_str().unwrap().rsplit_once(':').unwrap().1.parse().unwrap();
+    let port = panel["address"].as_str().unwrap().rsplit_once(':').unwrap().1.parse().unwrap();
     let own = [
         ("security.protocol", "SASL_PLAINTEXT"),
         ("sasl.mechanism", "PLAIN"),
