@@ -119,8 +119,9 @@ impl Workload for Connect {
         };
         let (streams, records) = (draw.partitions(2, 4), draw.records(30, 80));
         let scale_down_ms = (is_exactly_once && draw.random.chance(200_000)).then_some(duration_ms + 4_000);
-        let source =
-            source_config(streams, records, scale_down_ms.map_or(duration_ms, |at_ms| 2 * at_ms), partitions);
+        // The streams should outlast a scale-down, but must end in time even if they start after the faults.
+        let source_ms = scale_down_ms.map_or(0, |at_ms| (2 * at_ms).min(25_000)).max(duration_ms);
+        let source = source_config(streams, records, source_ms, partitions);
         let source = match scale_down_ms {
             Some(at_ms) => scale_down(source, at_ms),
             None => history(draw, source, duration_ms, vary_source),
