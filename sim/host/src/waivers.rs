@@ -41,8 +41,8 @@ waivers! {
         too few brokers are online for its new topic.";
     ABANDONED_TASK "abandoned-task"
         "A Connect task is dropped without being stopped if it fails during its last commit, or exceeds `task.shutdown.graceful.timeout.ms`.";
-    STALLED_START "stalled-start"
-        "The count of a source task's failed starts begins again if the task waits for an offline offsets topic during its whole probation.";
+    INTERRUPTED_PROBATION "interrupted-probation"
+        "The count of a source task's failed starts begins again if a rebalance stops the task before it fails, or if it waits for an offline offsets topic during its whole probation.";
     FAILED_VALIDATION "failed-validation"
         "A configuration is refused if a call to its external system fails during the validation.";
     LOST_SLOT "lost-slot"

@@ -1,7 +1,7 @@
 //! The guarantees of quarantine. A panic that ends a worker is a violation in every workload.
 
-use klamm_service::Halt;
-use klamm_sim_host::waivers::STALLED_START;
+use klamm_service::{Event, Halt};
+use klamm_sim_host::waivers::INTERRUPTED_PROBATION;
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage, Time};
 
 use super::operator::{FOUND_QUARANTINED, LOOKED};
@@ -19,7 +19,9 @@ pub(super) struct QuarantineChecker {
     aborts: u32,
     /// When the faulty connector began its current start, if the offsets topic was offline then.
     stalled_at: Option<Time>,
-    /// The aborts up to the last such start that has outlasted its probation.
+    /// The worker on which its task has started last.
+    worker: Option<Origin>,
+    /// The aborts before the count was last reset: by such a start that has outlasted its probation, or by an orderly stop.
     forgotten: u32,
     /// What the operator still waits for.
     awaited: Option<String>,
@@ -27,7 +29,26 @@ pub(super) struct QuarantineChecker {
 
 impl Default for QuarantineChecker {
     fn default() -> Self {
-        Self { aborts: 0, stalled_at: None, forgotten: 0, awaited: Some("no worker has responded".into()) }
+        Self {
+            aborts: 0,
+            stalled_at: None,
+            worker: None,
+            forgotten: 0,
+            awaited: Some("no worker has responded".into()),
+        }
+    }
+}
+
+impl QuarantineChecker {
+    fn on_faulty_status(&mut self, stage: &Stage, origin: &Origin, event: &Event) {
+        match (event.text("state"), event.integer("task")) {
+            (Some("unassigned"), _) => self.stalled_at = are_offsets_offline(stage).then(|| stage.now()),
+            (Some("running"), Some(_)) => self.worker = Some(origin.clone()),
+            (Some("released"), Some(_)) if self.worker.take_if(|worker| worker == origin).is_some() => {
+                self.forgotten = self.aborts
+            }
+            _ => {}
+        }
     }
 }
 
@@ -55,7 +76,7 @@ impl Checker for QuarantineChecker {
 
                 // One start may have begun, without being counted, before the faults have ended.
                 if self.aborts > STARTS_MAX + 1
-                    && !stage.waives(&STALLED_START, self.aborts - self.forgotten <= STARTS_MAX)
+                    && !stage.waives(&INTERRUPTED_PROBATION, self.aborts - self.forgotten <= STARTS_MAX)
                 {
                     stage.violate(
                         CRASH_LOOP,
@@ -64,10 +85,8 @@ impl Checker for QuarantineChecker {
                     );
                 }
             }
-            Observation::Event(event)
-                if event.text("connector") == Some(FAULTY) && event.text("state") == Some("unassigned") =>
-            {
-                self.stalled_at = are_offsets_offline(stage).then(|| stage.now());
+            Observation::Event(event) if event.text("connector") == Some(FAULTY) => {
+                self.on_faulty_status(stage, origin, event);
             }
             Observation::Event(event) if event.name == LOOKED => {
                 stage.compared(INNOCENT, 1);
