@@ -102,6 +102,9 @@ impl Host {
             (it.task, it.client) == (at.task, client) && node.is_none_or(|node| *node == it.node)
         };
         let closed: Vec<(Link, Connection)> = running.connections.extract_if(.., is_meant).collect();
+        if closed.iter().any(|(_, connection)| shutdown::is_coordinator_silent(stage, connection)) {
+            running.tasks[at.task].memberships.remove(&client);
+        }
         for (link, connection) in closed {
             stage.close(at.process, connection.cluster, link);
             self.abandon_requests(stage, at.process, &connection);

@@ -8,7 +8,7 @@ use klamm_wire::messages::{Request, Response};
 
 use crate::checker::Ending;
 use crate::leaks;
-use crate::state::{Host, Phase, Running, Slot, TaskState, asserting};
+use crate::state::{Connection, Host, Phase, Running, Slot, TaskState, asserting};
 
 pub const SHUTDOWN: CheckCode = CheckCode::new(
     "SHUTDOWN",
@@ -16,6 +16,9 @@ pub const SHUTDOWN: CheckCode = CheckCode::new(
 );
 pub const METRIC: CheckCode =
     CheckCode::new("METRIC", "a metric is reported twice, or contradicts what its service has done");
+
+/// The shortest time that a workload allows for the stop of a task is twice as long.
+const SILENCE_MS: u64 = 100;
 
 /// The group of each client that is certainly a dynamic member, and can reach its coordinator.
 pub(crate) type Memberships = BTreeMap<ClientId, Str>;
@@ -47,6 +50,17 @@ pub(crate) fn on_response(memberships: &mut Memberships, client: ClientId, respo
     if !code.is_none() {
         memberships.remove(&client);
     }
+}
+
+/// Whether a member waits in vain for its coordinator. A connection stays half-open after the faults, until its client gives up.
+pub(crate) fn is_coordinator_silent(stage: &Stage, connection: &Connection) -> bool {
+    connection.pending.iter().any(|(_, sent, request)| {
+        let is_for_coordinator = matches!(
+            request,
+            Request::OffsetCommit(_) | Request::Heartbeat(_) | Request::ConsumerGroupHeartbeat(_)
+        );
+        is_for_coordinator && sent.after_ms(SILENCE_MS) <= stage.now()
+    })
 }
 
 /// Judges the end of a process that the host has told to shut down.
