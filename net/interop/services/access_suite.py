@@ -211,6 +211,23 @@ def instances():
     true("AUTHORIZATION_FAILED" not in secured.log(), f"the role of each service suffices: {secured.log()[-1000:]}")
 
 
+@check("sql-that-only-passes-credentials-on", limit=200)
+def passing_through():
+    secured = platform()
+    secured.add("reader", "reader:payroll")
+    settings = {"authentication.method": "NONE", "ksql.service.id": "passing_", "ksql.streams.state.dir": f"{WORK}/state"}
+    with secured.separate("sql", scram("root"), **settings) as server:
+        def execute(user, statements, status):
+            secured.call(user, "POST", server.url, "/ksql", {"ksql": statements}, status=status)
+
+        execute("alice", "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='payroll', VALUE_FORMAT='JSON'); CREATE TYPE t AS INT;", 200)
+        for statement in ["DROP STREAM s;", "DROP TYPE t;"]:
+            execute("reader", statement, 403)
+            execute("alice", statement, 200)
+        for user, status in [("invented", 401), ("reader", 200)]:
+            secured.call(user, "GET", server.url, "/metrics", status=status)
+
+
 @check("audit-log", limit=200)
 def audit_log():
     secured = platform()
