@@ -61,7 +61,7 @@ impl Confinement {
         let acls = cx.acls.as_ref();
         if acls.is_some_and(|acls| {
             std::mem::replace(&mut self.version, acls.version) != acls.version
-                && acls.flaw != Some(AccessFlaw::OwnerCheckedOnce)
+                && !AccessFlaw::OwnerCheckedOnce.is_on(acls.flaw)
         }) && let Some(lost) =
             self.used.iter().find(|(operation, resource)| !self.scope.allows(acls, *operation, resource))
         {

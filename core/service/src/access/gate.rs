@@ -254,7 +254,7 @@ impl Gate {
             }
             (Err(refusal), Some(_)) => return self.refuse(cx, id, exchange, &refusal),
             (Ok(Verdict::Allowed(_)), None) => {}
-            (_, None) if self.config.flaw == Some(AccessFlaw::RequestOutlivesAccess) => {}
+            (_, None) if AccessFlaw::RequestOutlivesAccess.is_on(self.config.flaw) => {}
             (verdict, None) => {
                 let unverified =
                     || Refusal::Unavailable("the credentials could not be verified again in time".into());
@@ -295,7 +295,7 @@ impl Gate {
         let Some(exchange) = self.exchanges.remove(&id) else { return true };
         let is_known = exchange.head.is_none();
         if let Some(entry) = exchange.unfinished()
-            && self.config.flaw != Some(AccessFlaw::AbandonedChangeUnaudited)
+            && !AccessFlaw::AbandonedChangeUnaudited.is_on(self.config.flaw)
         {
             cx.audit(entry);
         }
@@ -331,7 +331,7 @@ impl Gate {
         if self.config.is_enforced && head.is_signed && !head.headers.contains_key(AUTHORIZATION) {
             head.headers.extend(self.own.header(own_url, head).map(|value| (AUTHORIZATION, value)));
         }
-        if self.config.flaw == Some(AccessFlaw::RightsLent) {
+        if AccessFlaw::RightsLent.is_on(self.config.flaw) {
             head.headers.remove(ON_BEHALF_OF);
         }
     }

@@ -92,7 +92,7 @@ impl Logins {
             .and_then(|cluster| Some(cluster.credentials.as_ref()?.mechanism));
         let own = own.filter(|mechanism| matches!(mechanism, Mechanism::Plain | Mechanism::Scram(_)));
         let mechanism = config.mechanism.or(own).unwrap_or(Mechanism::Scram(Scram::Sha512));
-        let max_age_ms = if config.flaw == Some(AccessFlaw::LoginNeverExpires) {
+        let max_age_ms = if AccessFlaw::LoginNeverExpires.is_on(config.flaw) {
             TOKEN_MS
         } else {
             config.max_age_ms.into()

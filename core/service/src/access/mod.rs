@@ -83,6 +83,13 @@ pub enum AccessFlaw {
     AbandonedChangeUnaudited,
 }
 
+impl AccessFlaw {
+    /// Always false in a build without the simulator.
+    fn is_on(self, selected: Option<Self>) -> bool {
+        klamm_client::flaw::ClientFlaw::ARE_BUILT && selected == Some(self)
+    }
+}
+
 /// The cluster's ACLs as the host has last read them.
 #[derive(Clone, Debug)]
 pub struct AclView {

@@ -141,7 +141,7 @@ impl Gate {
             .ok_or_else(|| Refusal::Forbidden("this route declares no permission".into()))?
             .need
         {
-            Need::Permission(..) if self.config.flaw == Some(AccessFlaw::RouteUnchecked) => {}
+            Need::Permission(..) if AccessFlaw::RouteUnchecked.is_on(self.config.flaw) => {}
             Need::Permission(operation, resource) => {
                 policy.check(&actor, *operation, resource).map_err(forbidden)?
             }
