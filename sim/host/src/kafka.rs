@@ -102,7 +102,11 @@ impl Host {
             (it.task, it.client) == (at.task, client) && node.is_none_or(|node| *node == it.node)
         };
         let closed: Vec<(Link, Connection)> = running.connections.extract_if(.., is_meant).collect();
-        if closed.iter().any(|(_, connection)| shutdown::is_coordinator_silent(stage, connection)) {
+        let is_silent =
+            closed.iter().any(|(_, connection)| shutdown::is_coordinator_silent(stage, connection));
+        if running.tasks[at.task].memberships.contains_key(&client)
+            && stage.waives(&crate::waivers::SILENT_COORDINATOR, is_silent)
+        {
             running.tasks[at.task].memberships.remove(&client);
         }
         for (link, connection) in closed {

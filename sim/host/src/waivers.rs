@@ -41,6 +41,8 @@ waivers! {
         too few brokers are online for its new topic.";
     ABANDONED_TASK "abandoned-task"
         "A Connect task is dropped without being stopped if it fails during its last commit, or exceeds `task.shutdown.graceful.timeout.ms`.";
+    SILENT_COORDINATOR "silent-coordinator"
+        "A client that closes while its coordinator has left a commit or a heartbeat unanswered for 100 ms need not leave its group.";
     INTERRUPTED_PROBATION "interrupted-probation"
         "The count of a source task's failed starts begins again if a rebalance stops the task before it fails, or if it waits for an offline offsets topic during its whole probation.";
     FAILED_VALIDATION "failed-validation"
