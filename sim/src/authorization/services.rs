@@ -4,35 +4,32 @@
 
 use std::collections::BTreeMap;
 
-use klamm_core::config::{Config, Listener, MechanismConfig, SecurityProtocol};
+use klamm_core::config::{Config, MechanismConfig};
 use klamm_core::image::MetadataImage;
 use klamm_core::security::Principal;
 use klamm_core::security::acl::Authorizer;
 use klamm_core::security::sasl::{Mechanism, Scram};
 use klamm_core::types::Offset;
-use klamm_wire::{Secret, Str};
+use klamm_wire::Str;
 
 use super::acl::{Binding, Kind, Op, Rights};
 use crate::clock::Time;
+pub use crate::swarm::hosting::SERVICE_LOGIN;
+use crate::swarm::hosting::add_hosted_listener;
 use crate::workload::Stage;
-use crate::world::address::{BROKER_LISTENER, GUEST_LISTENER};
+use crate::world::address::GUEST_LISTENER;
 
 /// The mechanism of the users that a workload creates.
 pub const SCRAM: Scram = Scram::Sha256;
-/// The name and the password with which a workload's processes log in.
-pub const SERVICE_LOGIN: (&str, &str) = ("service", "service-secret");
 
 /// Makes a workload's processes log in as a super user, and allows SCRAM users what their ACLs allow.
 pub fn require_users(config: &mut Config) {
-    let (user, password) = SERVICE_LOGIN;
+    let (user, _) = SERVICE_LOGIN;
     if !config.sasl.listeners.contains_key(GUEST_LISTENER) {
-        let own = config.listeners.iter().find(|listener| *listener.name == *BROKER_LISTENER).cloned();
-        config.listeners.extend(own.map(|own| Listener { name: GUEST_LISTENER.into(), ..own }));
-        config.secured_listeners.insert(GUEST_LISTENER.into(), SecurityProtocol::SaslPlaintext);
+        add_hosted_listener(config, 0);
     }
 
     let mechanisms = config.sasl.listeners.entry(GUEST_LISTENER.into()).or_default();
-    mechanisms.entry(Mechanism::Plain).or_default().passwords.insert(user.into(), Secret::from(password));
     mechanisms.insert(Mechanism::Scram(SCRAM), MechanismConfig::default());
 
     let super_users = [Principal::anonymous(), Principal::user("node"), Principal::user(user)].into();

@@ -21,6 +21,20 @@ const SEGMENT_BYTES_MIN: i32 = 4 << 10;
 /// The share of clusters that require SASL, of those that may, in parts per million.
 const SASL_CHANCE: u32 = 300_000;
 const USER: &str = "service";
+/// The name and the password with which a workload's processes log in.
+pub const SERVICE_LOGIN: (&str, &str) = (USER, "service-secret");
+
+/// Adds the listener on which a workload's processes log in.
+pub(crate) fn add_hosted_listener(config: &mut Config, max_reauth_ms: i64) {
+    let own = config.listeners.iter().find(|listener| *listener.name == *BROKER_LISTENER).cloned();
+    config.listeners.extend(own.map(|own| Listener { name: GUEST_LISTENER.into(), ..own }));
+    config.secured_listeners.insert(GUEST_LISTENER.into(), SecurityProtocol::SaslPlaintext);
+
+    let (user, password) = SERVICE_LOGIN;
+    let passwords = [(user.into(), Secret::from(password))].into();
+    let rules = MechanismConfig { passwords, max_reauth_ms, ..MechanismConfig::default() };
+    config.sasl.listeners.insert(GUEST_LISTENER.into(), [(Mechanism::Plain, rules)].into());
+}
 
 /// The credentials of a workload's processes, if their cluster requires any.
 pub(crate) fn hosted_credentials(config: &Config) -> Option<Credentials> {
@@ -80,16 +94,9 @@ impl Plan {
             return;
         }
 
-        let plain = MechanismConfig {
-            passwords: [(USER.into(), Secret::from("service-secret"))].into(),
-            max_reauth_ms: random.scaled(2_000, 20_000).cast_signed(),
-            ..MechanismConfig::default()
-        };
-        for config in self.machines.iter_mut().map(|machine| &mut machine.config) {
-            let own = config.listeners.iter().find(|listener| *listener.name == *BROKER_LISTENER).cloned();
-            config.listeners.extend(own.map(|own| Listener { name: GUEST_LISTENER.into(), ..own }));
-            config.secured_listeners.insert(GUEST_LISTENER.into(), SecurityProtocol::SaslPlaintext);
-            config.sasl.listeners.insert(GUEST_LISTENER.into(), [(Mechanism::Plain, plain.clone())].into());
+        let max_reauth_ms = random.scaled(2_000, 20_000).cast_signed();
+        for machine in &mut self.machines {
+            add_hosted_listener(&mut machine.config, max_reauth_ms);
         }
     }
 

@@ -10,7 +10,7 @@ mod config;
 mod copies;
 mod focus;
 mod groups;
-mod hosting;
+pub(crate) mod hosting;
 mod journal;
 mod lifetimes;
 mod limits;

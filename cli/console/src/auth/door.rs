@@ -100,18 +100,9 @@ impl Door {
         let module = format!(
             r#"org.apache.kafka.common.security.scram.ScramLoginModule required username="{id}" password="{password}" tokenauth="true";"#
         );
-        let own = [
-            ("security.protocol", self.protocol.name()),
-            ("sasl.mechanism", self.mechanisms[0].name()),
-            ("sasl.jaas.config", &module),
-        ];
-        let pairs = own
-            .into_iter()
-            .map(|(key, value)| (key.to_owned(), value.to_owned()))
-            .chain(self.tls.iter().cloned());
-        Ok(ClusterOptions::of(&self.address)
-            .with(ClientProperties::given(pairs.collect())?)?
-            .within_ms(Some(REQUEST_TIMEOUT_MS)))
+        self.client(
+            self.properties(&[("sasl.mechanism", self.mechanisms[0].name()), ("sasl.jaas.config", &module)])?,
+        )
     }
 
     pub(super) fn at(
@@ -176,22 +167,27 @@ impl Door {
 
     /// How a client gets in, as this user where there are users.
     pub(super) fn options(&self, login: Option<(Mechanism, &str, &str)>) -> Result<ClusterOptions, Failure> {
+        self.client(match login {
+            None => self.properties(&[])?,
+            Some((mechanism @ Mechanism::OAuthBearer, _, token)) => {
+                self.properties(&[("sasl.mechanism", mechanism.name())])?.with_token(token)
+            }
+            Some((mechanism, user, password)) => self.properties(&[
+                ("sasl.mechanism", mechanism.name()),
+                ("sasl.username", user),
+                ("sasl.password", password),
+            ])?,
+        })
+    }
+
+    fn properties(&self, sasl: &[(&str, &str)]) -> Result<ClientProperties, Failure> {
         let mut pairs = vec![("security.protocol".to_owned(), self.protocol.name().to_owned())];
         pairs.extend(self.tls.iter().cloned());
-        if let Some((mechanism, user, password)) = login {
-            for (key, value) in
-                [("sasl.mechanism", mechanism.name()), ("sasl.username", user), ("sasl.password", password)]
-            {
-                pairs.push((key.to_owned(), value.to_owned()));
-            }
-        }
-        let properties = match login {
-            Some((Mechanism::OAuthBearer, _, token)) => {
-                pairs.retain(|(key, _)| !matches!(&**key, "sasl.username" | "sasl.password"));
-                ClientProperties::given(pairs)?.with_token(token)
-            }
-            _ => ClientProperties::given(pairs)?,
-        };
+        pairs.extend(sasl.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())));
+        ClientProperties::given(pairs)
+    }
+
+    fn client(&self, properties: ClientProperties) -> Result<ClusterOptions, Failure> {
         Ok(ClusterOptions::of(&self.address).with(properties)?.within_ms(Some(REQUEST_TIMEOUT_MS)))
     }
 }

@@ -126,9 +126,9 @@ impl Sessions {
     }
 
     /// Gives a session another login, unless it has ended. Its cookie and its forms stay valid.
-    pub(crate) fn renew(&self, headers: &HeaderMap, login: Login) -> Option<Arc<Session>> {
+    pub(crate) fn renew(&self, headers: &HeaderMap, login: Login) {
         let mut all = lock(&self.0);
-        let session = all.get_mut(&key_of(headers)?)?;
+        let Some(session) = key_of(headers).and_then(|key| all.get_mut(&key)) else { return };
         *session = Arc::new(Session {
             login,
             token: session.token.clone(),
@@ -139,7 +139,6 @@ impl Sessions {
             begun: session.begun,
             used: Mutex::new(Instant::now()),
         });
-        Some(session.clone())
     }
 
     /// Ends a session. The cookie to be set.

@@ -105,7 +105,7 @@ pub(super) async fn renewed(console: &Console, headers: &HeaderMap, session: Arc
         match on_thread(console, move || broker.log_in(provider()?.refresh(&refresh_token).map_err(refused)?))
             .await
         {
-            Ok(login) if login.user == session.login.user => drop(console.sessions.renew(headers, login)),
+            Ok(login) if login.user == session.login.user => console.sessions.renew(headers, login),
             Ok(_) => {}
             Err(failure) => {
                 tracing::info!(target: "klamm::console", user = %session.login.user, reason = %failure.why, "cannot renew the access token")
