@@ -47,3 +47,11 @@ pub(crate) use klamm_common::rng;
 pub use klamm_common::rng::Rng;
 pub use klamm_common::{flaw, probe, properties, sorted, time};
 pub use quorum::bootstrap_file;
+
+#[doc(hidden)]
+pub mod schema_validation {
+    pub use klamm_common::schema_validation::*;
+
+    /// A Produce request, and the position of a batch in it.
+    pub type BatchId = (crate::types::Ticket, u32);
+}

@@ -31,6 +31,8 @@ mod peers;
 pub mod pump;
 mod recent_events;
 mod replies;
+#[doc(hidden)]
+pub mod schema_validation;
 pub mod server;
 #[doc(hidden)]
 pub mod services;

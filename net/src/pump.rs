@@ -13,6 +13,7 @@ use klamm_core::event::{Event, Reason};
 use klamm_core::figures::EndOffsets;
 use klamm_core::journal::JournalConfig;
 use klamm_core::node::Node;
+use klamm_core::schema_validation::{BatchId, SchemaVerdict};
 use klamm_core::time::{Now, Timestamp};
 use klamm_core::types::TopicIdPartition;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -44,6 +45,12 @@ pub trait StateMachine: Send + 'static {
     /// Passes its entries to the audit log of the process.
     #[doc(hidden)]
     fn flush_audit(&mut self) {}
+
+    /// The node, for its exchange with the schema validator.
+    #[doc(hidden)]
+    fn node_mut(&mut self) -> Option<&mut Node> {
+        None
+    }
 }
 
 pub use crate::looks::{Look, Walk};
@@ -128,7 +135,13 @@ pub struct Pump<P: Platform, M: StateMachine> {
     kerberos: Arc<Kerberos>,
     /// The node wants to know how long requests take.
     measures_work: bool,
+    /// Bounded by the Produce requests that wait.
+    verdicts: (mpsc::UnboundedSender<Validated>, mpsc::UnboundedReceiver<Validated>),
+    /// Whether a batch has ever gone to the schema validator.
+    validates: bool,
 }
+
+type Validated = (BatchId, SchemaVerdict);
 
 impl<P: Platform, M: StateMachine> Drop for Pump<P, M> {
     fn drop(&mut self) {
@@ -170,6 +183,8 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             walks: VecDeque::new(),
             kerberos: Arc::default(),
             measures_work: false,
+            verdicts: mpsc::unbounded_channel(),
+            validates: false,
         }
     }
 
@@ -218,6 +233,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
                         return ended;
                     }
                 }
+                Some(validated) = self.verdicts.1.recv(), if self.validates => self.on_validated(validated),
                 _ = self.inputs.recv_many(&mut batch, self.batch_inputs) => {}
                 () = sleep_until(&self.platform, wake_at) => {}
                 () = self.platform.give_way(), if !self.walks.is_empty() => {}
@@ -234,6 +250,25 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
             self.state_log.update(now.monotonic, self.machine.node());
             self.walk_on();
             self.peers.meters.worked(self.platform.now().monotonic.0.saturating_sub(now.monotonic.0));
+        }
+    }
+
+    fn on_validated(&mut self, first: Validated) {
+        let Some(node) = self.machine.node_mut() else { return };
+        for (id, verdict) in std::iter::successors(Some(first), |_| self.verdicts.1.try_recv().ok()) {
+            node.put_schema_verdict(id, verdict);
+        }
+        self.machine.handle(self.platform.now(), Input::Wake, &mut self.effects);
+    }
+
+    fn start_validations(&mut self) {
+        for (id, check) in self.machine.node_mut().map(Node::take_schema_checks).unwrap_or_default() {
+            let verdicts = self.verdicts.0.clone();
+            self.validates = true;
+            crate::schema_validation::validate(
+                check,
+                Box::new(move |verdict| _ = verdicts.send((id, verdict))),
+            );
         }
     }
 
@@ -305,6 +340,7 @@ impl<P: Platform, M: StateMachine> Pump<P, M> {
     fn perform(&mut self) {
         loop {
             self.machine.flush_audit();
+            self.start_validations();
             let mut effects = std::mem::take(&mut self.effects);
             for effect in effects.drain(..) {
                 self.perform_one(effect);

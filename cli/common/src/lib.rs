@@ -8,6 +8,8 @@ pub mod connection;
 pub mod consuming;
 pub mod context;
 #[doc(hidden)]
+pub mod differences;
+#[doc(hidden)]
 pub mod environment;
 pub mod exit;
 pub mod groups;

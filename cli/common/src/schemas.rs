@@ -13,6 +13,7 @@ use bytes::Bytes;
 use clap::Args;
 use klamm_client::consumer::ConsumerRecord;
 use klamm_client::producer::ProducerRecord;
+use klamm_common::schema_validation::Validate;
 use serde_json::json;
 
 use crate::exit::{Exit, Failure};
@@ -30,6 +31,13 @@ pub type Encoder = Box<dyn Fn(&[u8]) -> Result<Bytes, String> + Send>;
 /// Converts a record for printing. An error ends the command.
 pub type Decoder = Box<dyn Fn(&ConsumerRecord) -> Result<ConsumerRecord, String>>;
 
+/// Starts a broker's schema validator with Confluent's client properties.
+#[doc(hidden)]
+pub type StartValidator = fn(Vec<(String, String)>) -> Result<Validate, Failure>;
+
+/// Set if this binary has support for schemas.
+#[doc(hidden)]
+pub static START_VALIDATOR: OnceLock<StartValidator> = OnceLock::new();
 static CONNECT: OnceLock<Connect> = OnceLock::new();
 static OF_CONSOLE: OnceLock<Arc<dyn Registry>> = OnceLock::new();
 

@@ -38,6 +38,8 @@ pub fn register() {
     klamm_cli_common::services::register(SERVICES);
     #[cfg(feature = "schema")]
     klamm_cli_common::schemas::register(schema::connect);
+    #[cfg(feature = "schema")]
+    klamm_cli_common::schemas::START_VALIDATOR.get_or_init(|| schema::validator::start);
 }
 
 macro_rules! commands {

@@ -2,9 +2,12 @@
 
 #![forbid(unsafe_code)]
 
+mod migrate;
+mod remote;
 mod serve;
 mod shell;
 mod test;
+mod verify;
 
 use clap::{Args, Subcommand};
 use klamm_cli_common::context::Context;
@@ -45,6 +48,14 @@ enum SqlCommand {
     /// Run statements against files of input and expected output records, without a broker
     #[command(after_help = test::EXAMPLES)]
     Test(test::TestOptions),
+    /// Apply versioned files of statements, from a project of ksql-migrations
+    #[command(after_help = "Example: klamm sql migrate -c ksql-migrations.properties apply --all")]
+    Migrate(migrate::Migrate),
+    /// Compare the streams, tables and queries of a running ksqlDB with those of Klamm. It changes neither
+    #[command(
+        after_help = "Example: klamm sql verify --original http://127.0.0.1:18088 --url http://127.0.0.1:8088"
+    )]
+    Verify(verify::Verify),
 }
 
 impl Command {
@@ -61,6 +72,8 @@ impl Command {
             None => shell::run(shell, context),
             Some(SqlCommand::Serve(options)) => serve::run(&options, context),
             Some(SqlCommand::Test(options)) => options.run(),
+            Some(SqlCommand::Migrate(command)) => command.run(context),
+            Some(SqlCommand::Verify(command)) => command.run(context),
         }
     }
 }

@@ -15,8 +15,8 @@ use alloc::vec::Vec;
 use klamm_wire::{ErrorCode, Str, Uuid};
 
 use crate::consumer::{
-    Consumer, ConsumerAction, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerEvent, ConsumerOutcome,
-    ConsumerRecord, FoundOffsets, Isolation, OffsetReset, OffsetSpec, RequestId, StartAt,
+    Consumer, ConsumerAction, ConsumerCommand, ConsumerConfig, ConsumerError, ConsumerEvent, ConsumerOptions,
+    ConsumerOutcome, ConsumerRecord, FoundOffsets, Isolation, OffsetReset, OffsetSpec, RequestId, StartAt,
 };
 use crate::metrics::ConsumerMetrics;
 use crate::{ClientEffect, ClientInput, ClientMachine, ClusterConfig};
@@ -39,6 +39,9 @@ pub struct ReaderConfig {
     pub max_records: usize,
     /// Where to start, by partition, for an owner that has a checkpoint. Other partitions start at the log start offset.
     pub start_offsets: BTreeMap<i32, Offset>,
+    /// See [`ConsumerRecord::is_marked_transactional`].
+    #[doc(hidden)]
+    pub marks_transactions: bool,
 }
 
 impl ReaderConfig {
@@ -50,6 +53,7 @@ impl ReaderConfig {
             isolation: Isolation::ReadCommitted,
             max_records: 500,
             start_offsets: BTreeMap::new(),
+            marks_transactions: false,
         }
     }
 }
@@ -132,7 +136,9 @@ impl TopicReader {
             isolation: config.isolation,
             ..ConsumerConfig::default()
         };
-        let mut consumer = Consumer::new(settings, rng);
+        let options =
+            ConsumerOptions { marks_transactions: config.marks_transactions, ..ConsumerOptions::default() };
+        let mut consumer = Consumer::with_options(settings, options, rng);
         consumer.watch_topic(&config.topic);
         Self {
             config,

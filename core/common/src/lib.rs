@@ -20,6 +20,8 @@ pub mod probe;
 pub mod properties;
 pub mod quota;
 pub mod rng;
+#[doc(hidden)]
+pub mod schema_validation;
 pub mod security;
 pub mod sorted;
 pub mod time;

@@ -103,8 +103,8 @@ pub(crate) use init_producer_id::{ProducerIds, on_block as on_producer_id_block}
 pub(crate) use list_offsets::resume as resume_lookup;
 pub(crate) use metadata::{DelayedMetadata, on_timeout as metadata_timed_out, resume as resume_metadata};
 pub(crate) use produce::{
-    on_rebuilt as produce_rebuilt, on_timeout as produce_timed_out, on_verified as produce_verified,
-    renew as renew_produce,
+    on_rebuilt as produce_rebuilt, on_timeout as produce_timed_out, on_validated as produce_validated,
+    on_verified as produce_verified, renew as renew_produce,
 };
 pub(crate) use sasl::{DelayedToken, negotiated, on_refused as login_refused, token_checked, token_salted};
 pub use served::{ServedApi, served};

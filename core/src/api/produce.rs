@@ -18,10 +18,13 @@ use crate::connection::{Call, Ending, Ticket};
 use crate::edge::{CloseReason, Effect, Effects, Request};
 use crate::flaw::Flaw;
 use crate::job::Job;
+use crate::log::Verdict;
 use crate::node::{Delayed, Node, Question, Waiter};
 use crate::replica::{
-    About, AppendError, Appended, DelayedProduce, Guard, Prepared, ProduceSlot, Unverified, Verification,
+    About, Admitted, AppendError, Appended, DelayedProduce, Guard, Prepared, ProduceSlot, Unverified,
+    Verification,
 };
+use crate::schema_validation::{BatchId, SchemaVerdict};
 use crate::security::acl::{Operation, ResourceType};
 use crate::sorted::SortedMap;
 use crate::time::Now;
@@ -41,6 +44,7 @@ enum Outcome {
     Appended(TopicIdPartition, Appended),
     Rebuilding(TopicIdPartition, Option<Guard>),
     Verifying(Unverified),
+    Validating(Admitted),
 }
 
 /// Appends what may be appended; answered here, when it is held as the acks level says, or after `timeout_ms`.
@@ -62,6 +66,7 @@ pub(crate) fn handle(
         uncommitted: Vec::new(),
         rebuilding: SortedMap::new(),
         verifying: SortedMap::new(),
+        validating: SortedMap::new(),
     };
     let mut findings = request.batches.into_iter();
     let mut index = 0;
@@ -178,6 +183,9 @@ fn take_in(
         Ok(Outcome::Rebuilding(id, guard)) => {
             delayed.rebuilding.insert(index, (slot, id, guard));
         }
+        Ok(Outcome::Validating(admitted)) => {
+            delayed.validating.insert(index, admitted);
+        }
         Ok(Outcome::Verifying(unverified)) => {
             delayed.verifying.insert(index, unverified);
         }
@@ -214,23 +222,90 @@ fn append(
     }
     let bytes = batch.data.records.as_ref().map(klamm_wire::Records::to_bytes).unwrap_or_default();
     let prepared = partition.prepare(&cx, &bytes, &facts)?;
+    let admitted = Admitted {
+        slot: batch.slot,
+        id,
+        batch: bytes,
+        facts,
+        prepared,
+        transactional_id: transactional_id.cloned(),
+    };
+    let (ticket, index) = (call.ticket, batch.index);
+    if !partition.schema_rules.are_enabled() {
+        return proceed(node, now, fx, (ticket, index), call.api_version, admitted);
+    }
+
+    match node.validation.begin(&cx, partition, (ticket, index), &admitted) {
+        Verdict::Append => Ok(Outcome::Validating(admitted)),
+        Verdict::Refuse(code) => Err(code.into()),
+        // It is in the log already, whatever the registry says now.
+        Verdict::Duplicate { .. } => place(
+            node,
+            now,
+            fx,
+            Named { ticket, index, id, guard: None },
+            admitted.batch,
+            &admitted.facts,
+            Prepared::Ready,
+        ),
+    }
+}
+
+/// The schema validator has examined a batch of this request.
+pub(crate) fn on_validated(
+    node: &mut Node,
+    now: Now,
+    fx: &mut Effects,
+    (ticket, index): BatchId,
+    verdict: SchemaVerdict,
+) {
+    let Some(Delayed::Produce(mut delayed)) = node.delayed.take(ticket) else { return };
+    let Some(admitted) = delayed.validating.remove(&index) else {
+        return node.delayed.park(ticket, Delayed::Produce(delayed));
+    };
+
+    let (slot, id) = (admitted.slot, admitted.id);
+    let outcome = node.validation.end(&admitted, verdict).and_then(|()| {
+        node.partitions.get(&id).ok_or_else(|| node.offline.error_of(id))?.check_leader(-1)?;
+        proceed(node, now, fx, (ticket, index), delayed.api_version, admitted)
+    });
+    if let (Err(_), Some(partition)) = (&outcome, node.partitions.get_mut(&id)) {
+        partition.traffic.failed_produces += 1;
+    }
+    resume(node, fx, (ticket, index), delayed, slot, outcome);
+}
+
+/// Appends a batch, or first has its transaction verified.
+fn proceed(
+    node: &mut Node,
+    now: Now,
+    fx: &mut Effects,
+    (ticket, index): BatchId,
+    api_version: i16,
+    admitted: Admitted,
+) -> Result<Outcome, AppendError> {
+    let Admitted { slot, id, batch: bytes, facts, prepared, transactional_id } = admitted;
     let header = BatchHeader::read(&bytes).expect("an inspected batch is whole");
-    let adds = call.api_version >= ADDS_PARTITIONS;
-    let verification = partition.begin_batch_verification(&cx, &header, adds);
+    let named = Named { ticket, index, id, guard: None };
+    if !header.attributes.is_transactional() {
+        return place(node, now, fx, named, bytes, &facts, prepared);
+    }
+
+    let partition = node.partitions.get_mut(&id).ok_or_else(|| node.offline.error_of(id))?;
+    let adds = api_version >= ADDS_PARTITIONS;
+    let verification = partition.begin_batch_verification(&node.env.cx(now, fx), &header, adds);
     if let (Verification::Ask(guard), Some(transactional_id)) = (verification, transactional_id) {
         let question = Question {
-            waiter: Waiter::Produce(call.ticket, batch.index),
-            transactional_id: transactional_id.clone(),
+            waiter: Waiter::Produce(ticket, index),
+            transactional_id,
             producer_id: header.producer_id,
             producer_epoch: header.producer_epoch,
             partition: partition.name.clone(),
             adds,
         };
         node.verify(now, question);
-        let slot = batch.slot;
         return Ok(Outcome::Verifying(Unverified { slot, id, guard, batch: bytes, facts, prepared }));
     }
-    let named = Named { ticket: call.ticket, index: batch.index, id, guard: None };
     place(node, now, fx, named, bytes, &facts, prepared)
 }
 
@@ -305,6 +380,18 @@ pub(crate) fn on_verified(
             Err(unverified_error(delayed.api_version, code))
         }
     };
+    resume(node, fx, (ticket, index), delayed, slot, outcome);
+}
+
+/// Continues a request after one of its batches has waited.
+fn resume(
+    node: &mut Node,
+    fx: &mut Effects,
+    (ticket, index): BatchId,
+    mut delayed: DelayedProduce,
+    slot: ProduceSlot,
+    outcome: Result<Outcome, AppendError>,
+) {
     let mut answer = core::mem::take(delayed.slot_mut(slot));
     take_in(node, &mut delayed, &mut answer, slot, index, outcome);
     *delayed.slot_mut(slot) = answer;

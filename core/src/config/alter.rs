@@ -34,6 +34,9 @@ impl Operation {
 /// # Errors
 /// The key is unknown or the value is none of it.
 pub(crate) fn check_topic(name: &str, text: &str) -> Result<(), ConfigError> {
+    if let Some(key) = super::schema_keys::schema_key(name) {
+        return key.parse(text).map(drop);
+    }
     let row = topic_key(name).ok_or_else(|| ConfigError::unknown(name, "topic"))?;
     row.key.parse(text).map(|_| ())
 }

@@ -96,7 +96,15 @@ pub(crate) fn describe_topic(layers: ConfigLayers<'_>) -> Vec<Entry> {
         let without_effect = row.without_effect;
         Entry { value: Some(value), without_effect, ..Entry::new(&row.key, name, false, synonyms) }
     };
-    TOPIC_KEYS.iter().map(describe).collect()
+    let of_schemas = super::schema_keys::SCHEMA_KEYS.iter().filter_map(|key| {
+        let own =
+            Synonym { name: key.name, value: layers.topic.get(key.name)?.clone(), source: Source::Topic };
+        Some(Entry::new(key, key.name, false, [own].into()))
+    });
+
+    let mut entries: Vec<Entry> = TOPIC_KEYS.iter().map(describe).chain(of_schemas).collect();
+    entries.sort_unstable_by_key(|entry| entry.name);
+    entries
 }
 
 /// Every key of this broker, ordered by name: the ones of its own, the defaults of topic keys, and those of Kafka's that are read

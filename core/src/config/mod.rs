@@ -21,6 +21,7 @@ mod properties;
 mod quorum;
 mod resolve;
 mod sasl;
+pub(crate) mod schema_keys;
 mod security;
 mod throttled;
 mod tls_unused;

@@ -211,6 +211,8 @@ impl Reader {
                     self.without_effect.push((name.clone(), reason));
                 }
             }
+        } else if klamm_common::schema_validation::client_key(name).is_some() {
+            // The schema validator reads it.
         } else if sasl::reads(name) {
             // Which is known once the listeners are.
         } else if let Some(reason) = known_otherwise(name) {

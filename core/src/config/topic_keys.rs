@@ -392,7 +392,7 @@ pub(crate) static TOPIC_KEYS: &[TopicKey] = &[
 /// What a setting of topics means, in a sentence; `None` for one that is not known.
 #[must_use]
 pub fn topic_setting_doc(name: &str) -> Option<&'static str> {
-    topic_key(name).map(|row| row.key.doc)
+    topic_key(name).map(|row| row.key.doc).or_else(|| Some(super::schema_keys::schema_key(name)?.doc))
 }
 
 /// The row of a topic key.

@@ -356,6 +356,10 @@ impl MetadataImage {
         self.config_layers(config, topic).resolve()
     }
 
+    pub(crate) fn schema_rules(&self, topic: &str) -> klamm_common::schema_validation::SchemaRules {
+        crate::config::schema_keys::schema_rules(self.overrides(&Resource::topic(topic)))
+    }
+
     /// What holds for a group on this broker.
     pub(crate) fn group_config(&self, config: &Config, group: &str) -> GroupConfig {
         GroupConfig::resolve(config, self.overrides(&Resource::group(group)))

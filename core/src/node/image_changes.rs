@@ -192,6 +192,7 @@ impl Node {
         let is_used = !self.opening.contains(&id);
         let partition = self.partitions.get_mut(&id).filter(|partition| is_used && partition.log.is_open());
         let Some(partition) = partition else { return };
+        partition.schema_rules = image.schema_rules(&partition.name.topic);
         let (led_before, is_reconfigured) = (partition.leadership().is_some(), partition.config() != config);
         self.agenda.look_at(id);
         match partition.apply_metadata(&mut self.env.cx(now, fx), state, config) {
@@ -381,8 +382,13 @@ impl Node {
     /// Takes over settings of a topic that have changed, and does what follows from them.
     fn reconfigure(&mut self, now: Now, fx: &mut Effects, topic: &str) {
         let config = self.env.image.topic_config(&self.env.config, topic);
+        let rules = self.env.image.schema_rules(topic);
         for id in self.partitions_here(topic) {
-            if self.partitions.get(&id).is_some_and(|partition| *partition.config() != config) {
+            if self
+                .partitions
+                .get(&id)
+                .is_some_and(|partition| *partition.config() != config || partition.schema_rules != rules)
+            {
                 self.apply_metadata(now, fx, id, &config);
             }
         }

@@ -38,6 +38,7 @@ mod readiness;
 mod repair;
 mod replication;
 mod retained;
+mod schema_validation;
 mod scrub;
 mod settle;
 pub(crate) mod shares;
@@ -220,6 +221,7 @@ pub struct Node {
     own_connections_opened: u64,
     /// What follows from the input that is being handled.
     pub(crate) agenda: Agenda,
+    pub(crate) validation: schema_validation::Validation,
     /// What was done here to partitions that are elsewhere now, by topic.
     departed: Aside<SortedMap<Str, Traffic>>,
     /// What other leaders were asked for those who read figures.
@@ -288,6 +290,7 @@ impl Node {
             own_connections: SortedMap::new(),
             own_connections_opened: 0,
             agenda: Agenda::default(),
+            validation: schema_validation::Validation::default(),
             departed: Aside::default(),
             surveys: survey::Surveys::default(),
             probes: stop_check::Probes::default(),
@@ -328,7 +331,7 @@ impl Node {
             Input::Disconnected(channel, through) => self.on_disconnected(now, fx, channel, through),
             Input::Disk(op, result) => self.on_disk(now, fx, op, result),
             Input::Job(job, done) => self.on_job(now, fx, &job, done),
-            Input::Wake => {}
+            Input::Wake => self.apply_schema_verdicts(now, fx),
             Input::Shutdown => self.begin_leaving(now, fx),
             Input::Certified(id, name) => self.connections.certified(fx, &self.env.config, id, &name),
             Input::Worked(id, time) => self.rates.worked(now.monotonic, id, time),

@@ -104,20 +104,20 @@ impl Partition {
         self.check_keys(&view, facts)?;
         self.check_timestamps(cx, &view, facts)?;
         let rebuild = self.needs_rebuild(cx, facts);
-        if rebuild.is_some() || self.config.cleanup_policy.compact {
+        if rebuild.is_some() || self.config.cleanup_policy.compact || self.schema_rules.are_enabled() {
             self.check_decompressed_size(facts)?;
         }
         Ok(rebuild.map_or(Prepared::Ready, Prepared::Rebuild))
     }
 
-    /// Recompression and compaction hold all records of a batch in memory.
+    /// Recompression, compaction and schema validation hold all records of a batch in memory.
     fn check_decompressed_size(&self, facts: &Inspected) -> Result<(), AppendError> {
         let limit = usize::try_from(self.config.max_message_bytes).unwrap_or(0).max(DECOMPRESSED_MAX);
         if facts.decompressed_size <= limit {
             return Ok(());
         }
         let message = format!(
-            "the batch has {} bytes when decompressed, and a topic that compacts or recompresses accepts {limit}",
+            "the batch has {} bytes when decompressed, and a topic that compacts, recompresses or validates schemas accepts {limit}",
             facts.decompressed_size
         );
         Err(AppendError::new(ErrorCode::MESSAGE_TOO_LARGE, message))

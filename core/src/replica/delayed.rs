@@ -38,6 +38,19 @@ pub(crate) struct DelayedProduce {
     pub(crate) rebuilding: SortedMap<u32, (ProduceSlot, TopicIdPartition, Option<Guard>)>,
     /// Waiting for the coordinator of the transaction they are part of.
     pub(crate) verifying: SortedMap<u32, Unverified>,
+    /// Waiting for the schema validator.
+    pub(crate) validating: SortedMap<u32, Admitted>,
+}
+
+/// A batch that has passed the leader's own checks.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Admitted {
+    pub(crate) slot: ProduceSlot,
+    pub(crate) id: TopicIdPartition,
+    pub(crate) batch: Bytes,
+    pub(crate) facts: Inspected,
+    pub(crate) prepared: Prepared,
+    pub(crate) transactional_id: Option<Str>,
 }
 
 /// A batch whose transaction the coordinator has to know of first.
@@ -197,7 +210,7 @@ impl DelayedProduce {
 
     /// Whether every batch has its place in its log, or has none for good.
     pub(crate) fn is_appended(&self) -> bool {
-        self.rebuilding.is_empty() && self.verifying.is_empty()
+        self.rebuilding.is_empty() && self.verifying.is_empty() && self.validating.is_empty()
     }
 
     /// Gives everything that still waits this error.
@@ -207,6 +220,8 @@ impl DelayedProduce {
         let verifying = core::mem::take(&mut self.verifying);
         let slots = uncommitted.into_iter().map(|(slot, ..)| slot);
         let slots = slots.chain(rebuilding.into_values().map(|(slot, ..)| slot));
+        let slots =
+            slots.chain(core::mem::take(&mut self.validating).into_values().map(|admitted| admitted.slot));
         for slot in slots.chain(verifying.into_values().map(|unverified| unverified.slot)) {
             let partition = self.slot_mut(slot);
             partition.error_code = code;
@@ -248,6 +263,7 @@ mod tests {
         };
         let slot = |partition| ProduceSlot { topic: 0, partition };
         let mut delayed = DelayedProduce {
+            validating: SortedMap::new(),
             acks: -1,
             api_version: 9,
             response: ProduceResponse { responses: vec![topic], ..ProduceResponse::default() },

@@ -18,7 +18,7 @@ mod transactions;
 
 pub(crate) use append::{AppendError, Appended, Prepared};
 pub(crate) use delayed::{
-    DelayedDeletion, DelayedFetch, DelayedLookup, DelayedMarkers, DelayedOffsets, DelayedProduce,
+    Admitted, DelayedDeletion, DelayedFetch, DelayedLookup, DelayedMarkers, DelayedOffsets, DelayedProduce,
     FetchPartition, FetchState, LookupPartition, ProduceSlot, Reader, Unverified, fetch_error,
 };
 pub(crate) use fetcher::{Fetcher, Position, Readiness};

@@ -81,6 +81,7 @@ pub(crate) struct Partition {
     pub(super) verifications: Verifications,
     /// What was done to it here.
     pub(crate) traffic: Aside<Traffic>,
+    pub(crate) schema_rules: klamm_common::schema_validation::SchemaRules,
 }
 
 /// Marks that fetches wait for.
@@ -156,6 +157,7 @@ impl Partition {
             seen: Seen::default(),
             verifications: Verifications::default(),
             traffic: Aside::default(),
+            schema_rules: Default::default(),
         }
     }
 

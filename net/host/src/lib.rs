@@ -36,6 +36,7 @@ mod outgoing;
 mod passwords;
 mod properties;
 mod protections;
+mod response_headers;
 mod server;
 mod settings;
 #[cfg(feature = "store")]

@@ -19,6 +19,7 @@ use klamm_service::access::{AUDIT_TOPIC, AccessConfig, BROKER_KEYS, Identities};
 
 use crate::error::refuse;
 use crate::protections;
+use crate::response_headers::{self, ResponseHeaders};
 use crate::settings::{Authentication, Limits, Listener, Settings};
 
 const METHOD: &str = "authentication.method";
@@ -67,6 +68,8 @@ impl<'a> Reader<'a> {
                 file: self.get(klamm_audit::FILE_KEY).map(PathBuf::from),
             },
             peer_tokens: Vec::new(),
+            response_headers: ResponseHeaders::parse(self.get(response_headers::KEY).unwrap_or_default())
+                .map_err(|why| refuse(response_headers::KEY, why))?,
             listeners: self.listeners("listeners")?,
             advertised: self.listeners("advertised.listeners")?.into_iter().next(),
             tls: self.tls()?,

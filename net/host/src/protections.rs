@@ -41,7 +41,7 @@ const FAMILIES: &[(&str, &str)] = &[
     ("initializor.class", JAVA),
     ("proxy.protocol", PROXY),
     ("rate.limit", PROXY),
-    ("response.http.headers", PROXY),
+    ("response.http.headers", "write response.http.headers.config"),
     ("sni.", PROXY),
 ];
 

@@ -42,6 +42,7 @@ pub struct Settings {
     pub shutdown_timeout: Duration,
     /// `klamm.audit.*`. Without them, the service shares the log of a broker in its process.
     pub(crate) audit: klamm_audit::Settings,
+    pub(crate) response_headers: crate::response_headers::ResponseHeaders,
     /// The tokens for requests below these URLs.
     #[doc(hidden)]
     pub peer_tokens: Vec<(String, std::sync::Arc<klamm_net_client::bearer::Bearer>)>,
@@ -63,6 +64,7 @@ impl Default for Settings {
             shutdown_timeout: Duration::from_secs(10),
             audit: klamm_audit::Settings::default(),
             peer_tokens: Vec::new(),
+            response_headers: Default::default(),
         }
     }
 }

@@ -246,7 +246,7 @@ def administration():
     rest.ok("DELETE", instance)
     rest.ok("DELETE", path)
     until(lambda: orders not in rest.ok("GET", "/topics"), "the topic is deleted")
-    rest.fails(40401, "GET", path)
+    rest.fails(40403, "GET", path)
 
 
 @check("bad-input")
@@ -259,7 +259,7 @@ def bad_input():
         (400, "POST", v2, b'{"records": [', "json"), (400, "POST", v2, b"\xff", "json"), (422, "POST", v2, {"records": []}, "json"),
         (422, "POST", v2, {"records": [{}] * 100_001}, "json"), (42203, "POST", v2, {"records": [{"value": "!"}]}, "binary"),
         (413, "POST", v2, {"records": [{"value": "x" * 1_100_000}]}, "json"), (42205, "POST", v2, {"value_schema_id": 1, "records": [{}]}, "avro"),
-        (40402, "POST", f"{v2}/partitions/1", {"records": [{}]}, "json"), (40401, "POST", "/topics/a%20b", {"records": [{}]}, "json"),
+        (40402, "POST", f"{v2}/partitions/1", {"records": [{}]}, "json"), (40403, "POST", "/topics/a%20b", {"records": [{}]}, "json"),
         (415, "POST", v2, {"records": [{}]}, "xml"), (400, "POST", f"{path}/records", b'{"value": {"type": "JSON"', ""),
         (400, "POST", f"{path}/records", {"timestamp": "yesterday"}, ""), (422, "POST", f"{path}/records:batch", {"entries": [{"id": "a"}] * 2}, ""),
         (404, "GET", "/v3/clusters/other", None, ""), (404, "GET", "/nothing", None, ""), (405, "PUT", v2, None, ""),
@@ -288,7 +288,7 @@ def limits():
         until(lambda: b"klamm_rest_consumer_instances 0" in rest.send("GET", "/metrics")[1], "the idle instance is deleted")
         rest.fails(40403, "GET", f"{instance}/records")
         rest.fails(429, "POST", f"/topics/{name('none')}", {"records": [{"value": "x" * 20_000}]}, media("json"))
-        rest.fails(40401, "POST", f"/topics/{name('none')}", {"records": [{}]})
+        rest.fails(40403, "POST", f"/topics/{name('none')}", {"records": [{}]})
         true(b"klamm_rest_buffered_bytes 0" in rest.send("GET", "/metrics")[1], "all memory is released")
 
 

@@ -23,12 +23,15 @@ public class JavaReference {
     static final ObjectMapper JSON = new ObjectMapper()
         .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS).configure(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES, false);
     static final PrintStream OUT = new PrintStream(System.out, false, UTF_8);
-    static final Random RANDOM = new Random(1);
+    static final Random RANDOM = new Random(Long.getLong("seed", 1));
     static final String[] ZONES = {"UTC", "GMT", "America/Los_Angeles", "Europe/Berlin", "Asia/Kolkata", "Australia/Sydney", "+05:30", "GMT-8", "Z"};
 
     public static void main(String[] arguments) throws Exception {
         formatting();
         parsing();
+        dates();
+        numbers();
+        strings();
         zones();
         urls();
         rounding();
@@ -36,6 +39,43 @@ public class JavaReference {
         encodings();
         json();
         OUT.flush();
+    }
+
+    /** PARSE_DATE has the lenient parser of Commons Lang. Four-digit years keep the result independent of today's date. */
+    static void dates() throws Exception {
+        for (String pattern : List.of("yyyy-MM-dd", "dd.MM.yyyy", "yyyyMMdd", "d MMM yyyy", "MMMM d, yyyy", "yyyy-DDD", "yyyy-MM", "yyyy-MM-dd HH:mm")) {
+            var format = org.apache.commons.lang3.time.FastDateFormat.getInstance(pattern, java.util.TimeZone.getTimeZone("GMT"));
+            for (int round = 0; round < 150; round++) {
+                String exact = format.format(RANDOM.nextLong(-20_000, 40_000) * 86_400_000L);
+                String text = round < 20 ? exact : round < 30 ? exact.toUpperCase() + "T1" : changed(exact, "0123469-. ");
+                emit(() -> format.parse(text).getTime() % 86_400_000L == 0 ? format.parse(text).getTime() / 86_400_000L : null,
+                    "UNIX_DATE(PARSE_DATE(%s, %s))", text, pattern);
+            }
+        }
+    }
+
+    static void numbers() throws Exception {
+        for (int round = 0; round < 500; round++) {
+            String exact = java.math.BigDecimal.valueOf(RANDOM.nextInt(), RANDOM.nextInt(-4, 16)).toString();
+            String text = round < 250 ? exact : changed(exact, "05.-+ d");
+            // Before JDK 19, Double.toString can have a digit too many above 2^53.
+            if (!text.contains("E") || text.equals(exact)) emit(() -> Double.toString(Double.parseDouble(text)), "CAST(CAST(%s AS DOUBLE) AS STRING)", text);
+            emit(() -> Long.parseLong(text.trim()), "CAST(%s AS BIGINT)", text);
+            emit(() -> new java.math.BigDecimal(exact).setScale(4, java.math.RoundingMode.HALF_UP).toPlainString(),
+                "CAST(CAST(%s AS DECIMAL(30, 4)) AS STRING)", exact);
+        }
+    }
+
+    static void strings() throws Exception {
+        String[] parts = {"a", "b", "ab", "A", " ", "\u00df", "\u0130", "\ud83d\ude00", ".", "$"};
+        for (int round = 0; round < 500; round++) {
+            String text = pick(parts) + pick(parts) + pick(parts) + pick(parts), part = pick(parts), other = pick(parts);
+            emit(text::toLowerCase, "LCASE(%s)", text);
+            emit(() -> text.replace(part, other), "REPLACE(%s, %s, %s)", text, part, other);
+            emit(() -> text.indexOf(part) + 1, "INSTR(%s, %s)", text, part);
+            emit(() -> String.join("|", text.split(java.util.regex.Pattern.quote(part), -1)), "ARRAY_JOIN(SPLIT(%s, %s), '|')", text, part);
+            emit(() -> text.compareTo(part) < 0, "%s < %s", text, part);
+        }
     }
 
     static void formatting() throws Exception {

@@ -419,6 +419,10 @@ impl StateMachine for klamm_core::node::Node {
         Some(self)
     }
 
+    fn node_mut(&mut self) -> Option<&mut klamm_core::node::Node> {
+        Some(self)
+    }
+
     fn flush_audit(&mut self) {
         if let Some(log) = klamm_audit::installed() {
             let (entries, dropped) = self.take_audit();

@@ -71,6 +71,15 @@ impl Activity for Host {
             }
             workload::Input::Fault(injection) => self.inject(stage, injection),
             workload::Input::Healed => self.heal(stage),
+            workload::Input::Mail(process) => {
+                let at = stage.now().after_nanos(self.slots[process].random.scaled(10_000, 20_000_000));
+                self.post(
+                    stage,
+                    at,
+                    process,
+                    Delivery::Message { from: 0, to: 0, message: Default::default() },
+                );
+            }
             _ => {}
         }
     }

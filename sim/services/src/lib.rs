@@ -55,6 +55,8 @@ mod subjects;
 mod support;
 #[cfg(feature = "connect")]
 mod tables;
+#[cfg(feature = "registry")]
+mod validation;
 
 use std::sync::Arc;
 
@@ -121,5 +123,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
             feature = "balancer"
         ))]
         built_in(access::Access),
+        #[cfg(feature = "registry")]
+        built_in(validation::Validation),
     ]
 }

@@ -17,6 +17,7 @@ mod counts;
 mod layout;
 pub(crate) mod play;
 mod stage;
+mod validators;
 
 use core::fmt;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -27,6 +28,8 @@ pub use crate::faults::processes::{Injection, ProcessFault};
 pub use counts::WorkCounts;
 pub use layout::{Cluster, Draw, Topic};
 pub use stage::{Activity, CheckCode, Endpoint, Input, Stage};
+#[doc(hidden)]
+pub use validators::Mailbox;
 
 use crate::checkers::Violation;
 use crate::random::Stream;

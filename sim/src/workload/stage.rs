@@ -60,6 +60,9 @@ pub enum Input {
     Fault(Injection),
     /// The faults are over: undo those that last, and start what is down.
     Healed,
+    /// The mailbox of a schema validator has new batches.
+    #[doc(hidden)]
+    Mail(Endpoint),
 }
 
 /// A check of a workload.
@@ -123,6 +126,7 @@ pub struct Stage {
     endpoints: Vec<Vec<ClientId>>,
     timers: Queue<u64>,
     pub(super) timers_fired: u64,
+    pub(super) validators: Vec<(NodeId, Endpoint, super::Mailbox)>,
     inputs: (Sender<Input>, Receiver<Input>),
     draw: Draw,
     bug: Option<&'static str>,
@@ -149,6 +153,7 @@ impl Stage {
             endpoints,
             timers,
             timers_fired: 0,
+            validators: Vec::new(),
             inputs,
             draw,
             bug,
@@ -451,6 +456,7 @@ impl Stage {
         while let Ok(input) = self.inputs.1.try_recv() {
             activity.handle(self, input);
         }
+        self.exchange_with_validators(activity);
         if let Some(injection) = self.worlds[0].faults.processes.injection.take() {
             activity.handle(self, Input::Fault(injection));
         }

@@ -16,6 +16,7 @@ mod secure;
 pub mod services;
 mod sources;
 mod supervisor;
+mod validation;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -162,6 +163,7 @@ impl Serve {
             protection::Protection::new(&properties, &settings.config, secure)?,
         )?;
         self.begin_log(&mut settings, &sources, context)?;
+        services.start_validation();
         let preflight = klamm_net::tls::preflight(&settings);
         for warning in &preflight.warnings {
             tracing::warn!(key = %warning.key, reason = %warning.reason, "other nodes would reject this certificate");

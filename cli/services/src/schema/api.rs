@@ -25,7 +25,14 @@ pub(super) struct Api {
 
 impl Api {
     /// Reads Confluent's client properties. Without a URL, the registry is on this machine.
-    pub(super) fn new(mut properties: Vec<(String, String)>) -> Result<Self, Failure> {
+    pub(super) fn new(properties: Vec<(String, String)>) -> Result<Self, Failure> {
+        Self::with_timeout(properties, TIMEOUT)
+    }
+
+    pub(super) fn with_timeout(
+        mut properties: Vec<(String, String)>,
+        timeout: Duration,
+    ) -> Result<Self, Failure> {
         properties.insert(0, (URL_KEY.into(), DEFAULT_URL.into()));
         // The console sets it for a visitor without a password.
         let actor = properties.extract_if(.., |(key, _)| key == "schema.registry.klamm.on.behalf.of").last();
@@ -45,7 +52,7 @@ impl Api {
         if !tls.is_empty() && settings.urls.iter().any(|url| !url.starts_with("https:")) {
             return Err(invalid(format!("{TLS_PREFIX}* needs an https URL")));
         }
-        Ok(Self { settings, http: Http::new(tls, TIMEOUT)? })
+        Ok(Self { settings, http: Http::new(tls, timeout)? })
     }
 
     /// Tries the instances in turn, until one responds.

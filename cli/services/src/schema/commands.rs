@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::api::{Api, failure, subject_path};
 use super::files::{self, Language};
-use super::transfer;
+use super::{transfer, verify};
 
 /// Works with schemas in files and in a registry, by default the one at `http://127.0.0.1:8081`.
 #[derive(Debug, Args)]
@@ -75,6 +75,9 @@ enum Action {
         /// Without --subject: a file that the schema refers to; may be repeated, dependencies first
         #[arg(long = "reference-file", value_name = "NAME=FILE", value_parser = named_file, conflicts_with_all = ["subject", "references"])]
         files: Vec<(String, PathBuf)>,
+        /// Without --subject: also require the meta-schema of JSON Schema, and the rules of protoc
+        #[arg(long, conflicts_with = "subject")]
+        strict: bool,
     },
     /// Checks the compatibility of two files, without a registry
     #[command(after_help = "Example: klamm schema compare order-v1.avsc order-v2.avsc --level full")]
@@ -84,6 +87,20 @@ enum Action {
     Export {
         /// The file to write [default: stdout]
         file: Option<PathBuf>,
+        #[command(flatten)]
+        registry: RegistryOptions,
+    },
+    /// Compares a running registry with the one that is to replace it. It changes neither
+    #[command(
+        after_help = "Example: klamm schema verify --original http://127.0.0.1:18081 --schema-registry http://127.0.0.1:8081"
+    )]
+    Verify {
+        /// The registry that is to be replaced
+        #[arg(long, value_name = "URL")]
+        original: String,
+        /// A properties file with its credentials and TLS settings
+        #[arg(long, value_name = "FILE")]
+        original_config: Option<PathBuf>,
         #[command(flatten)]
         registry: RegistryOptions,
     },
@@ -134,6 +151,9 @@ struct Compare {
     /// A file that both schemas may refer to; may be repeated, dependencies first
     #[arg(long = "reference-file", value_name = "NAME=FILE", value_parser = named_file)]
     files: Vec<(String, PathBuf)>,
+    /// Apply the rules of a registry with klamm.registry.strict=true
+    #[arg(long)]
+    strict: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -167,7 +187,14 @@ impl Schema {
             Action::Check { schema, subject: Some(subject), .. } => {
                 check(context, &api(&schema.registry)?, &subject, &schema)
             }
-            Action::Check { schema, files, .. } => validate(context, &schema, &files),
+            Action::Check { schema, files, strict, .. } => validate(context, &schema, &files, strict),
+            Action::Verify { original, original_config, registry } => {
+                let original = RegistryOptions {
+                    schema_registry: Some(original),
+                    schema_registry_config: original_config,
+                };
+                verify::verify(context, &api(&original)?, &api(&registry)?)
+            }
             Action::Compare(files) => compare(context, &files),
             Action::Export { file, registry } => transfer::export(&api(&registry)?, file.as_deref()),
             Action::Import { file, force, registry } => {
@@ -239,12 +266,17 @@ fn register(context: &Context, api: &Api, subject: &str, schema: &Submission) ->
     Ok(())
 }
 
-fn validate(context: &Context, schema: &Submission, references: &[(String, PathBuf)]) -> Outcome {
+fn validate(
+    context: &Context,
+    schema: &Submission,
+    references: &[(String, PathBuf)],
+    is_strict: bool,
+) -> Outcome {
     if !schema.references.is_empty() {
         return Err(Failure::new(Exit::Usage, "cannot use --reference", "it needs --subject")
             .next("or use --reference-file"));
     }
-    let format = files::parse(&schema.file, schema.language, references)?.format();
+    let format = files::parse(&schema.file, schema.language, references, is_strict)?.format();
     match context.is_json() {
         true => print_json(&json!({"valid": true, "type": format.name()})),
         false => print_line(&format!("{} is a valid {format} schema.", schema.file.display())),
@@ -272,14 +304,15 @@ fn check(context: &Context, api: &Api, subject: &str, schema: &Submission) -> Ou
 }
 
 fn compare(context: &Context, options: &Compare) -> Outcome {
-    let parse = |file| files::parse(file, options.language, &options.files);
+    let parse = |file| files::parse(file, options.language, &options.files, options.strict);
+    let policy = if options.strict { Policy::Strict } else { Policy::Standard };
     let (old, new) = (parse(&options.old)?, parse(&options.new)?);
     let directions = [(Level::Backward, "backward", &new, &old), (Level::Forward, "forward", &old, &new)];
     let mut reasons = Vec::new();
     for (_, name, reader, writer) in
         directions.into_iter().filter(|it| [it.0, Level::Full].contains(&options.level))
     {
-        let found = reader.incompatibilities(writer, Policy::Strict).into_iter();
+        let found = reader.incompatibilities(writer, policy).into_iter();
         reasons.extend(found.map(|it| format!("{name}: {} at {}: {}", it.rule, it.path, it.message)));
     }
     report(context, &options.new, &options.old.display().to_string(), &reasons)

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::ValueEnum;
 use klamm_cli_common::exit::{Exit, Failure};
 use klamm_cli_common::text;
-use klamm_schema::{Definition, Format, Reference, limits};
+use klamm_schema::{Definition, Format, Reference, Validation, limits};
 use klamm_schema_client::SchemaText;
 use serde_json::Value;
 
@@ -40,11 +40,13 @@ pub(super) fn parse(
     file: &Path,
     language: Option<Language>,
     references: &[(String, PathBuf)],
+    is_strict: bool,
 ) -> Result<Definition, Failure> {
     let schema = read(file, language)?;
     let parse = |file: &Path, text: &str, known: &[Reference]| {
         let parsed = Definition::parse(schema.format, text, known.to_vec());
-        parsed.and_then(|parsed| parsed.check_new().map(|()| parsed)).map_err(|error| {
+        let level = if is_strict { Validation::Strict } else { Validation::Defaults };
+        parsed.and_then(|parsed| parsed.validate(level).map(|()| parsed)).map_err(|error| {
             Failure::new(
                 Exit::Violation,
                 format!("{} is not a valid {} schema", file.display(), schema.format),

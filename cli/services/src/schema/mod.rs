@@ -6,6 +6,8 @@ mod commands;
 mod console;
 mod files;
 mod transfer;
+pub(crate) mod validator;
+mod verify;
 
 use clap::Subcommand;
 use klamm_cli_common::context::Context;

@@ -54,6 +54,8 @@ struct Version {
     metadata: Option<Value>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rule_set: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    message_indexes: Option<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     deleted: bool,
 }
@@ -68,6 +70,11 @@ pub(super) fn export(api: &Api, file: Option<&Path>) -> Outcome {
         .map_err(|error| Failure::new(Exit::Failure, format!("cannot write {}", file.display()), error))?;
     say(&format!("Exported {}.", summary(&export)));
     Ok(())
+}
+
+/// Each subject and scope of a registry, as in an export.
+pub(super) fn subjects(api: &Api) -> Result<BTreeMap<String, Value>, Error> {
+    Ok(read_registry(api)?.subjects.into_iter().map(|it| (it.subject.clone(), json!(it))).collect())
 }
 
 fn read_registry(api: &Api) -> Result<Export, Error> {

@@ -193,7 +193,7 @@ fn read_queries(from: &mut Configuration, config: &mut Config) -> Result<(), Fai
         }
     }
     for (key, value) in
-        from.take_matching(klamm_sql::Settings::is_known).into_iter().filter(|it| !it.1.is_empty())
+        from.take_matching(klamm_sql::Settings::is_session_default).into_iter().filter(|it| !it.1.is_empty())
     {
         config.settings.set(&key, &value).map_err(|why| invalid(&key, why))?;
     }

@@ -23,36 +23,36 @@ use super::options::Options;
 const DEFAULT_URL: &str = "http://127.0.0.1:8088";
 const URL_VARIABLE: &str = "KLAMM_SQL_URL";
 /// The size of a response that is not a stream, and of one line of a stream.
-pub(super) const DOCUMENT_BYTES_MAX: usize = 256 << 20;
+pub(crate) const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 
 /// Why a statement has failed. The session adds which statement it was.
 #[derive(Debug)]
-pub(super) struct Problem {
-    pub(super) exit: Exit,
-    pub(super) message: String,
-    pub(super) next: &'static str,
+pub(crate) struct Problem {
+    pub(crate) exit: Exit,
+    pub(crate) message: String,
+    pub(crate) next: &'static str,
 }
 
 impl Problem {
-    pub(super) fn new(message: impl ToString) -> Self {
+    pub(crate) fn new(message: impl ToString) -> Self {
         Self { exit: Exit::Failure, message: message.to_string(), next: "" }
     }
 
-    pub(super) fn unexpected(what: impl std::fmt::Display) -> Self {
+    pub(crate) fn unexpected(what: impl std::fmt::Display) -> Self {
         Self {
             next: "check that --url names a SQL server",
             ..Self::new(format!("unexpected response: {what}"))
         }
     }
 
-    pub(super) fn lost(error: impl std::fmt::Display) -> Self {
+    pub(crate) fn lost(error: impl std::fmt::Display) -> Self {
         Self::new(format!("the connection to the server was lost: {error}"))
     }
 }
 
 /// The REST API of a group of servers.
 #[derive(Clone)]
-pub(super) struct Api {
+pub(crate) struct Api {
     /// The URLs and the credentials.
     settings: Settings,
     client: Client,
@@ -61,16 +61,32 @@ pub(super) struct Api {
 
 impl Api {
     /// The keys of authentication are those of a registry client. It must be called within a runtime.
-    pub(super) fn new(options: &Options) -> Result<Self, Failure> {
+    pub(crate) fn new(options: &Options) -> Result<Self, Failure> {
+        Self::find(options.url.as_deref(), options.command_config.as_deref(), options.timeout)
+    }
+
+    /// The servers at a URL, or else those of a file, the environment or the profile.
+    pub(crate) fn find(
+        url: Option<&str>,
+        file: Option<&std::path::Path>,
+        timeout_s: u32,
+    ) -> Result<Self, Failure> {
         let variable = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-        let file = service_profile::properties(
-            "sql",
-            options.command_config.as_deref(),
-            options.url.as_deref().or(variable.as_deref()),
-        )?;
-        let url = options.url.as_deref().or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL);
+        let file = service_profile::properties("sql", file, url.or(variable.as_deref()))?;
+        Self::at(
+            url.or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL),
+            file.pairs(),
+            timeout_s,
+        )
+    }
+
+    pub(crate) fn at<'a>(
+        url: &'a str,
+        properties: impl Iterator<Item = (&'a str, &'a str)>,
+        timeout_s: u32,
+    ) -> Result<Self, Failure> {
         let (tls, others): (Vec<_>, Vec<_>) =
-            file.pairs().filter(|(key, _)| *key != "url").partition(|(key, _)| key.starts_with("ssl."));
+            properties.filter(|(key, _)| *key != "url").partition(|(key, _)| key.starts_with("ssl."));
         let settings = credentials(url, others)?;
         let mut http = http::Settings::default();
         http.read_timeout_ms = 0;
@@ -85,18 +101,17 @@ impl Api {
             http.opened_tls =
                 ClientProperties::given(pairs.collect()).and_then(|it| it.tls()).map_err(settings_failure)?;
         }
-        let timeout =
-            if options.timeout == 0 { Duration::MAX } else { Duration::from_secs(options.timeout.into()) };
+        let timeout = if timeout_s == 0 { Duration::MAX } else { Duration::from_secs(timeout_s.into()) };
         Ok(Self { settings, client: Client::new(&TokioPlatform::current(), http), timeout })
     }
 
     /// The URLs, without credentials.
-    pub(super) fn urls(&self) -> String {
+    pub(crate) fn urls(&self) -> String {
         self.settings.urls.join(", ")
     }
 
     /// The JSON of a successful response. With a body the request is a POST, otherwise a GET.
-    pub(super) async fn call(&self, path: &str, body: Option<&Value>) -> Result<Value, Problem> {
+    pub(crate) async fn call(&self, path: &str, body: Option<&Value>) -> Result<Value, Problem> {
         let exchange = async { document(self.open(path, body).await?).await };
         let json = tokio::time::timeout(self.timeout, exchange).await.map_err(|_| Problem {
             exit: Exit::Unreachable,
@@ -107,7 +122,7 @@ impl Api {
     }
 
     /// The body of a successful response, as it arrives.
-    pub(super) async fn open(&self, path: &str, body: Option<&Value>) -> Result<Body, Problem> {
+    pub(crate) async fn open(&self, path: &str, body: Option<&Value>) -> Result<Body, Problem> {
         let (head, body) = self.send(path, body).await?.into_parts();
         if head.status.is_success() {
             return Ok(body);

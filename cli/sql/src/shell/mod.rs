@@ -1,15 +1,15 @@
 //! The shell: runs statements through a server's REST API, interactively or from scripts.
 
-mod api;
+pub(crate) mod api;
 mod completion;
 mod entities;
 mod interactive;
 mod keys;
 mod live;
-mod options;
+pub(crate) mod options;
 mod output;
 mod query;
-mod session;
+pub(crate) mod session;
 
 use std::io::{self, IsTerminal as _, Read as _};
 use std::path::Path;

@@ -49,7 +49,7 @@ impl Options {
     }
 }
 
-fn definition(text: &str) -> Result<(String, String), &'static str> {
+pub(crate) fn definition(text: &str) -> Result<(String, String), &'static str> {
     let (name, value) =
         text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))

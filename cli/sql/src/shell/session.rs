@@ -160,7 +160,7 @@ impl Session {
 }
 
 /// Lets every name pass as a type: only the server knows the custom ones.
-struct AnyType;
+pub(crate) struct AnyType;
 
 impl TypeLookup for AnyType {
     fn custom_type(&self, _: &str) -> Option<SqlType> {

@@ -268,7 +268,12 @@ impl Consumer {
         let (isolation, limit) = (self.config.isolation, self.config.max_decompressed_bytes);
         // Records beyond the limit of this response are fetched again.
         let Some(memory) = limit.checked_sub(self.decoded_bytes) else { return };
-        let budget = Budget { batch: limit, held: self.config.max_partition_decompressed_bytes, memory };
+        let budget = Budget {
+            batch: limit,
+            held: self.config.max_partition_decompressed_bytes,
+            memory,
+            marks_transactions: self.options.marks_transactions,
+        };
         let state = self.partitions.current(name, serial).expect("checked by the caller");
         let aborted = match isolation {
             Isolation::ReadCommitted => data.aborted_transactions.as_deref().unwrap_or_default(),

@@ -80,6 +80,12 @@ pub struct ConsumerRecord {
 }
 
 impl ConsumerRecord {
+    /// Whether it was written in a transaction. Only a reader with `marks_transactions` reports that, in an additional header.
+    #[doc(hidden)]
+    pub fn is_marked_transactional(&self) -> bool {
+        self.headers.last().is_some_and(|(name, _)| &**name == records::TRANSACTIONAL_HEADER)
+    }
+
     /// Bytes of key and value.
     pub fn payload_bytes(&self) -> usize {
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);

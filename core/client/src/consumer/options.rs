@@ -42,6 +42,8 @@ pub struct ConsumerOptions {
     /// No fetch is sent while fetched records of partitions that are not paused take this much memory. One response from
     /// each broker can come on top. 64 MiB by default.
     pub max_buffered_bytes: usize,
+    /// See [`super::ConsumerRecord::is_marked_transactional`].
+    pub(crate) marks_transactions: bool,
     /// An injected bug.
     pub flaw: Option<ClientFlaw>,
 }
@@ -54,6 +56,7 @@ impl Default for ConsumerOptions {
             custom_assignors: Vec::new(),
             fetch_sessions: true,
             max_buffered_bytes: 64 << 20,
+            marks_transactions: false,
             flaw: None,
         }
     }

@@ -12,6 +12,8 @@ use super::subscription::held_bytes;
 use klamm_common::sorted::SortedSet;
 use klamm_common::types::{LeaderEpoch, Offset, TopicPartition};
 
+pub(super) const TRANSACTIONAL_HEADER: &str = "__klamm_transactional";
+
 /// How much is decoded, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Budget {
@@ -21,6 +23,8 @@ pub(crate) struct Budget {
     pub(crate) held: usize,
     /// The same for [`Read::memory_bytes`].
     pub(crate) memory: usize,
+    /// Whether the records of transactions also get [`TRANSACTIONAL_HEADER`].
+    pub(crate) marks_transactions: bool,
 }
 
 /// What the batches of one partition hold from an offset on.
@@ -66,6 +70,11 @@ pub(crate) fn read_records(
             if filter.lets_through(&batch, budget.batch)? {
                 let before = read.records.len();
                 let content_bytes = read_batch(name, from, &batch, budget.batch, &mut read.records)?;
+                if budget.marks_transactions && batch.is_transactional() {
+                    read.records
+                        .range_mut(before..)
+                        .for_each(|it| it.headers.push((TRANSACTIONAL_HEADER.into(), None)));
+                }
                 let held = read.records.range(before..).map(held_bytes).sum::<usize>();
                 read.held_bytes += held;
                 read.memory_bytes += held.max(content_bytes);

@@ -197,6 +197,26 @@ impl ExtendedProducer {
         self
     }
 
+    /// Changes what becomes of rejected records, and `max.request.size`.
+    #[doc(hidden)]
+    pub fn set_rejections(&mut self, rejections: super::Rejections, max_request_size: usize) {
+        (self.0.rejections, self.0.config.max_request_size) = (rejections, max_request_size);
+    }
+
+    /// Whether a record exceeds `max.request.size`.
+    #[doc(hidden)]
+    pub fn is_too_large(&self, record: &BorrowedRecord<'_>) -> bool {
+        record.size_upper_bound() + super::batch::HEADER_SIZE > self.0.config.max_request_size
+    }
+
+    /// The topic and the error of a record that is held.
+    #[doc(hidden)]
+    pub fn held(&self) -> Option<(&Str, SendError)> {
+        let (partition, _, code) =
+            self.0.held.iter().find(|(partition, id, _)| self.0.is_queued(partition, *id))?;
+        Some((&partition.topic, SendError::Refused(*code)))
+    }
+
     /// The handle of a topic, for [`ExtendedProducer::append`]. It is the same on every call, and valid only for this
     /// producer.
     pub fn topic(&mut self, name: &Str) -> TopicHandle {

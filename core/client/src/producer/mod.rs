@@ -16,6 +16,7 @@ mod content;
 mod extended;
 mod identity;
 mod queues;
+mod rejections;
 mod routes;
 mod sender;
 mod transaction;
@@ -44,6 +45,8 @@ pub use extended::{
 };
 use identity::Identity;
 use queues::Queues;
+#[doc(hidden)]
+pub use rejections::Rejections;
 use routes::Routes;
 pub use routes::TopicHandle;
 pub use transaction::GroupOffsets;
@@ -251,6 +254,9 @@ pub struct Producer {
     waiting: SortedMap<Str, VecDeque<Waiting>>,
     /// Whether a record for a partition that the metadata lacks waits too, instead of failing.
     awaits_partitions: bool,
+    rejections: Rejections,
+    /// The batches of [`Rejections::HoldRecord`], some of which may have ended since.
+    held: Vec<(TopicPartition, BatchId, ErrorCode)>,
     partitions: Queues,
     /// Inputs since the last [`Producer::check`].
     unchecked: usize,
@@ -289,6 +295,8 @@ impl Producer {
             identity,
             waiting: SortedMap::new(),
             awaits_partitions: false,
+            rejections: Rejections::default(),
+            held: Vec::new(),
             partitions: Queues::default(),
             unchecked: 0,
             next_batch: 0,

@@ -11,6 +11,7 @@ use klamm_wire::{ApiKey, ErrorCode, Records, Str, Uuid};
 use super::batch::{Batch, BatchId, excludes_write};
 use super::identity::Identity;
 use super::queues::{Conditions, Plan};
+use super::rejections::Rejections;
 use super::{
     Acks, CONCURRENT_WAIT_MS, Effects, PartitionQueue, Producer, ProducerConfig, SendError, Tag, Transaction,
 };
@@ -258,13 +259,16 @@ impl Producer {
             {
                 self.on_sequence_refused(now, partition, id, code, fx);
             }
-            ErrorCode::MESSAGE_TOO_LARGE if self.is_divisible(partition, id) => {
+            _ if self.rejections.split(code) && self.is_divisible(partition, id) => {
                 let second = BatchId(self.next_batch);
                 self.next_batch += 1;
                 let queue = self.partitions.get_mut(partition).expect("checked");
                 let index = queue.position(id).expect("checked");
                 queue.batches[index].on_retry(code, false, now.monotonic);
                 queue.split(index, second);
+            }
+            _ if self.rejections == Rejections::HoldRecord && Rejections::include(code) => {
+                self.hold(now, partition, id, code)
             }
             _ if class.is_retriable() => {
                 if class == ErrorClass::RefreshMetadata {

@@ -57,7 +57,7 @@ impl ShareConsumer {
             return self.deferred.push_back(locked);
         };
 
-        let budget = Budget { batch: limit, held: usize::MAX, memory };
+        let budget = Budget { batch: limit, held: usize::MAX, memory, marks_transactions: false };
         let (read, error) = read_records(&locked.name, first, locked.batches.clone(), &[], budget);
         self.decoded_bytes += read.memory_bytes;
         let end = match error {

@@ -18,9 +18,9 @@ pub mod uri;
 pub mod utf16;
 
 pub use date_format::{DateFormat, DateFormatError};
-#[doc(hidden)]
-pub use regex::Search;
 pub use regex::{Match, Regex, RegexError, Replacement};
+#[doc(hidden)]
+pub use regex::{Search, regex_to_ecma};
 pub use time::{DateTimePattern, Zone};
 
 /// The milliseconds of a day.

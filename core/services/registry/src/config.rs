@@ -30,6 +30,12 @@ klamm_service::settings! {
             => pub compatibility: CompatibilityLevel = { CompatibilityLevel::Backward }, level();
         /// Whether the API may change the mode.
         "mode.mutability" => pub is_mode_mutable: bool = true, Format::boolean();
+        /// Whether the names in a new Avro schema are validated, until `validateNewSchemas` is set through the API.
+        "schema.validate.new.schemas" => pub validates_new_schemas: bool = true, Format::boolean();
+        /// Whether its default values are validated too.
+        "schema.providers.avro.validate.defaults" => pub validates_defaults: bool = false, Format::boolean();
+        /// Whether new schemas must follow their specifications, and compatible JSON Schemas must accept every record.
+        "klamm.registry.strict" => pub is_strict: bool = false, Format::boolean();
         /// When a silent instance leaves the group.
         "kafkagroup.session.timeout.ms" => pub session_timeout_ms: u32 = 10_000, milliseconds();
         /// At most a third of the session timeout is used.

@@ -6,6 +6,8 @@ use klamm_service::http::StatusCode;
 /// The `error_code` of a response. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {
+    /// The handler has used its share of the thread, and must run again. It is never sent.
+    Unfinished = 102,
     BadRequest = 400,
     NotFound = 404,
     MethodNotAllowed = 405,
@@ -27,7 +29,6 @@ pub(crate) enum Code {
     InvalidMode = 42204,
     NotPermitted = 42205,
     Referenced = 42206,
-    IdMismatch = 42207,
     InvalidSubject = 42208,
     TooLarge = 42209,
     InvalidRuleSet = 42210,

@@ -28,6 +28,8 @@ klamm_service::settings! {
         "api.v2.enable" => pub has_v2: bool = true, Format::parsed();
         /// Whether version 3 of the API is served.
         "api.v3.enable" => pub has_v3: bool = true, Format::parsed();
+        /// Whether JSON is written as it was sent, and an Avro record must not have additional fields.
+"klamm.rest.produce.verbatim" => pub is_verbatim: bool = false, Format::parsed();
         /// How long a poll waits for records, unless the instance or the request says otherwise.
         "consumer.request.timeout.ms" => pub poll_timeout_ms: u32 = 1_000, Format::parsed();
         /// How long a first poll waits for the group and the first fetch.

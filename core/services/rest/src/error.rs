@@ -19,7 +19,7 @@ impl Code {
     pub(crate) const AUTHENTICATION: Self = Self(40101);
     pub(crate) const AUTHORIZATION: Self = Self(40301);
     pub(crate) const NOT_FOUND: Self = Self(404);
-    pub(crate) const NO_TOPIC: Self = Self(40401);
+    pub(crate) const NO_TOPIC: Self = Self(40403);
     pub(crate) const NO_PARTITION: Self = Self(40402);
     pub(crate) const NO_INSTANCE: Self = Self(40403);
     pub(crate) const METHOD: Self = Self(405);

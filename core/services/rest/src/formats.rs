@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_PAD_INDIFFERENT};
+use klamm_schema::Codec;
 use klamm_schema_client::Writer;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -92,10 +93,10 @@ impl Encoder {
         }
     }
 
-    /// JSON is written as it was sent, so it is neither parsed again nor copied.
-    pub(crate) fn encode<'a>(&self, data: &'a RawValue) -> Result<Cow<'a, [u8]>, Error> {
+    pub(crate) fn encode<'a>(&self, data: &'a RawValue, is_verbatim: bool) -> Result<Cow<'a, [u8]>, Error> {
         Ok(match self {
-            Self::Json => Cow::Borrowed(data.get().as_bytes()),
+            Self::Json if is_verbatim => Cow::Borrowed(data.get().as_bytes()),
+            Self::Json => klamm_schema::json::compact(data.get()),
             Self::Binary => Cow::Owned(from_base64(&string(data)?)?),
             Self::String => match string(data)? {
                 Cow::Borrowed(text) => Cow::Borrowed(text.as_bytes()),
@@ -104,7 +105,8 @@ impl Encoder {
             Self::Schema(writer) => {
                 let mut bytes = Vec::new();
                 writer.write_frame(&mut bytes);
-                isolated(|| writer.codec.write_json(data.get(), &mut bytes))?
+                let write = if is_verbatim { Codec::write_json } else { Codec::write_json_coerced };
+                isolated(|| write(&*writer.codec, data.get(), &mut bytes))?
                     .map_err(|error| Code::CONVERSION.because(error))?;
                 Cow::Owned(bytes)
             }

@@ -169,6 +169,7 @@ impl Proxy {
             held_bytes: 0,
             is_responding: false,
             may_write: None,
+            arrived: cx.now.monotonic,
             session,
             cluster_id: Default::default(),
             is_https: cx.instance.url.as_ref().is_some_and(|url| url.starts_with("https:")),

@@ -29,6 +29,7 @@ pub(crate) const TEXT_BYTES_MAX: usize = i16::MAX as usize;
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub(crate) id: ExchangeId,
+    pub(crate) arrived: klamm_service::Timestamp,
     pub(crate) head: Box<RequestHead>,
     pub(crate) endpoint: &'static Endpoint,
     pub(crate) parameters: Vec<(&'static str, Str)>,

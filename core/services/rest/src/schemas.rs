@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use klamm_schema::BranchNames;
+use klamm_schema::framing::SchemaId;
 use klamm_schema_client::{Choice, Error as RegistryError, Registry, SchemaText, SubjectNameStrategy};
 use klamm_service::access::Actor;
 use klamm_service::{Cx, Input};
@@ -33,6 +35,8 @@ pub(crate) struct User {
     pub(crate) actor: Option<Actor>,
     /// As in [`Request`].
     pub(crate) may_write: Option<bool>,
+    /// It must see the schemas that were registered before.
+    pub(crate) arrived: klamm_service::Timestamp,
 }
 
 impl User {
@@ -41,6 +45,7 @@ impl User {
             part: Part::Request(request.id),
             actor: request.head.caller.actor.clone(),
             may_write: request.may_write,
+            arrived: request.arrived,
         }
     }
 }
@@ -128,7 +133,7 @@ impl Schemas {
                 .because("the proxy registers no schema under the subject of another topic")
                 .into());
         }
-        let writer = self
+        let mut writer = self
             .registry(cx, user)?
             .writer(cx, &subject, &choice, None)
             .map_err(|error| self.stop(user.part, error))?;
@@ -137,6 +142,14 @@ impl Schemas {
             return Err(Code::INVALID_SCHEMA
                 .because(format_args!("schema {id} has the type {found}, not {wanted}"))
                 .into());
+        }
+        if matches!(choice, Choice::Id(_)) {
+            let version = self.registry(cx, user)?.version_of(cx, &subject, SchemaId::Id(id), user.arrived);
+            let foreign = || {
+                Code::INVALID_SCHEMA
+                    .because(format_args!("schema {id} is not registered under the subject {subject}"))
+            };
+            writer.version = Some(version.map_err(|error| self.stop(user.part, error))?.ok_or_else(foreign)?);
         }
         Ok((Encoder::Schema(writer), Some(subject)))
     }
@@ -153,7 +166,7 @@ impl Schemas {
             .registry(cx, user)?
             .reader(cx, "", bytes, header)
             .map_err(|error| self.stop(user.part, error))?;
-        Ok(isolated(|| reader.codec.to_json(payload, out))?
+        Ok(isolated(|| reader.codec.to_json_with(payload, BranchNames::BelowRoot, out))?
             .map_err(|error| Code::CONVERSION.because(error))?)
     }
 

@@ -77,8 +77,40 @@ pub enum Policy {
     /// The reader accepts every document of the writer.
     #[default]
     Strict,
-    /// Also allows adding an optional property to an open object, and removing one from a closed object.
+    /// As [`Policy::Standard`]. Also allows adding an optional property to an open object, removing one from a closed object, and
+    /// narrowing `additionalProperties`.
     Lenient,
+    /// The default of a registry. Unlike [`Policy::Strict`], it lets the branches of `oneOf` overlap, and does not compare formats,
+    /// or the integers of different drafts.
+    Standard,
+}
+
+/// The rules that a new schema must satisfy. Each level includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Validation {
+    /// Records can be written with it.
+    Usable,
+    /// Avro names are valid.
+    Names,
+    /// Avro default values are valid.
+    Defaults,
+    /// A JSON Schema is valid by its meta-schema, and a Protobuf file has all its imports and no conflicting names.
+    Strict,
+}
+
+/// Texts that are equal for all spellings of one schema.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Meaning {
+    /// With resolved names. Everything is sorted, except fields, symbols, branches and messages.
+    pub resolved: String,
+    /// The same with sorted Protobuf fields.
+    pub normalized: String,
+    /// The indexes of all Protobuf messages.
+    pub indexes: String,
+    /// Whether a Protobuf text declares the entry type of a map, as that of a descriptor does.
+    pub declares_map_entries: bool,
 }
 
 /// Options of [`Definition::from_model`].
@@ -164,17 +196,54 @@ impl Definition {
         Self::parse(format, &text, Vec::new())
     }
 
-    /// Applies the rules that only a new schema must satisfy: valid names and default values in Avro, and valid regular
-    /// expressions in JSON Schema. [`Definition::parse`] leaves them out, because registries hold schemas that break them.
+    /// Applies the rules that only a new schema must satisfy: valid names and default values in Avro, and valid keywords in JSON
+    /// Schema. [`Definition::parse`] leaves them out, because registries hold schemas that break them.
     ///
     /// # Errors
     /// The first rule that the schema breaks.
     pub fn check_new(&self) -> Result<(), SchemaError> {
+        self.validate(Validation::Defaults)
+    }
+
+    /// Like [`Definition::check_new`], at a chosen level.
+    #[doc(hidden)]
+    pub fn validate(&self, level: Validation) -> Result<(), SchemaError> {
         match self.parsed() {
-            Parsed::Avro(parsed) => parsed.check_new(),
-            Parsed::Protobuf(_) => Ok(()),
-            Parsed::Json(parsed) => parsed.check_new(),
+            Parsed::Avro(parsed) => parsed.validate(level),
+            Parsed::Protobuf(parsed) => parsed.validate(level),
+            Parsed::Json(parsed) => parsed.validate(level),
         }
+    }
+
+    /// The same schema, with message indexes that count the entry type of each `map` field, as `protoc` does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_compiled_indexes(self) -> Self {
+        let Parsed::Protobuf(parsed) = self.parsed() else { return self };
+        let parsed = Parsed::Protobuf(parsed.with_compiled_indexes());
+        Self(Arc::new(Inner { parsed, references: self.0.references.clone() }))
+    }
+
+    /// The identity of the schema in a registry.
+    #[doc(hidden)]
+    pub fn meaning(&self) -> Meaning {
+        let resolved = match self.parsed() {
+            Parsed::Avro(parsed) => parsed.meaning(),
+            Parsed::Protobuf(parsed) => return parsed.meaning(),
+            Parsed::Json(parsed) => parsed.normalized(),
+        };
+        Meaning { normalized: resolved.clone(), resolved, ..Meaning::default() }
+    }
+
+    /// The schema for a value of the registry's parameter `format`. `None` if that does not apply to the schema's language.
+    #[doc(hidden)]
+    pub fn formatted(&self, format: &str) -> Result<Option<String>, SchemaError> {
+        Ok(match (self.parsed(), format) {
+            (Parsed::Avro(parsed), "resolved") => Some(parsed.resolved()?),
+            (Parsed::Protobuf(parsed), "ignore_extensions") => Some(parsed.without_extensions()),
+            (_, "serialized") => self.serialized(),
+            _ => None,
+        })
     }
 
     /// The schema language.
@@ -258,6 +327,15 @@ impl Definition {
         match self.parsed() {
             Parsed::Protobuf(parsed) => parsed.message_indexes(name),
             _ => None,
+        }
+    }
+
+    /// Like [`Definition::name`], for the Protobuf message with these indexes.
+    #[doc(hidden)]
+    pub fn record_name(&self, message: &[u32]) -> Option<String> {
+        match self.parsed() {
+            Parsed::Protobuf(parsed) if !message.is_empty() => parsed.message_name(message),
+            _ => self.name(),
         }
     }
 

@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 
 use crate::error::{DataError, SchemaError, SchemaErrorKind};
+use crate::json::{Raw, write_list};
 use crate::limits;
 
 /// Parses the text of a schema.
@@ -74,6 +75,45 @@ pub(crate) fn print(json: &Json) -> String {
     json.serialize(&mut serde_json::Serializer::with_formatter(&mut out, Jackson))
         .expect("a vector accepts every write");
     String::from_utf8(out).expect("JSON is UTF-8")
+}
+
+/// Prints a text that [`parse_schema`] accepts without white space. Integers keep all their digits.
+pub(crate) fn reprint(text: &str, is_sorted: bool) -> String {
+    let mut out = Vec::new();
+    append_reprinted(&mut out, Raw::parse(text).expect("the text was parsed before"), is_sorted)
+        .expect("the text was parsed before");
+    String::from_utf8(out).expect("JSON is UTF-8")
+}
+
+fn append_reprinted(out: &mut Vec<u8>, raw: Raw<'_>, is_sorted: bool) -> serde_json::Result<()> {
+    let text = raw.text();
+    let may_exceed_64_bits =
+        text.as_bytes().split(|byte| !byte.is_ascii_digit()).any(|digits| digits.len() > 18);
+    if may_exceed_64_bits {
+        if let Some(items) = raw.items() {
+            return write_list(out, *b"[]", items, |out, item| append_reprinted(out, item, is_sorted));
+        }
+        if let Some(mut members) = raw.members() {
+            if is_sorted {
+                members.sort_by(|one, other| one.0.cmp(&other.0));
+            }
+            return write_list(out, *b"{}", members, |out, (name, value)| {
+                append(out, &name);
+                out.push(b':');
+                append_reprinted(out, value, is_sorted)
+            });
+        }
+        if !text.contains(['"', '.', 'e', 'E']) {
+            out.extend_from_slice(text.as_bytes());
+            return Ok(());
+        }
+    }
+
+    let mut json = parse(text, limits::SCHEMA_DEPTH)?;
+    if is_sorted {
+        json.sort_all_objects();
+    }
+    serde_json::to_writer(out, &json)
 }
 
 /// Appends a value in JSON.

@@ -27,7 +27,11 @@ mod solver;
 mod test_rng;
 
 pub use bigdecimal::BigDecimal;
+#[doc(hidden)]
+pub use codec::BranchNames;
 pub use codec::Codec;
 pub use definition::{Definition, Format, Incompatibility, ModelOptions, Policy, Reference};
+#[doc(hidden)]
+pub use definition::{Meaning, Validation};
 pub use error::{DataError, SchemaError, SchemaErrorKind};
 pub use model::{Field, Kind, Schema, Value};

@@ -1,12 +1,12 @@
 //! `INSERT INTO ... VALUES`, and rows that arrive as JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use klamm_schema::Value;
 use klamm_sql_expr::{Budget, FixedContext};
 use klamm_sql_formats::{Format, FormatKind, Layout, RowCodec};
-use klamm_sql_syntax::{InsertValues, Name, SqlError, SqlType, StructField};
+use klamm_sql_syntax::{Expr, ExprKind, InsertValues, Name, SqlError, SqlType, StructField};
 use klamm_streams_core::{Codec, SerdeContext};
 
 use crate::catalog::{Column, ROWOFFSET, ROWPARTITION, ROWTIME, Role, Source, noun};
@@ -26,6 +26,8 @@ pub struct InsertRow {
     pub key: Vec<Value>,
     /// One value for each value column.
     pub value: Vec<Value>,
+    /// Names the fields of structs that the columns do not have, and that were dropped.
+    pub warning: Option<String>,
 }
 
 /// Makes rows for a stream or table that accepts them.
@@ -85,15 +87,41 @@ pub(crate) fn values(
     // ROWTIME follows the columns.
     let (mut row, mut seen) = (vec![Value::Null; all.len() + 1], BTreeSet::new());
     let (cx, budget) = (&mut FixedContext::new(facts.now_ms, facts.seed), Budget::default());
+    let mut dropped = BTreeSet::new();
     for (name, expr) in names.iter().zip(&insert.values) {
         let (index, ty) = find(target, name).map_err(|error| error.or_at(name.span).or_at(expr.span))?;
         if !seen.insert(index) {
             return Err(SqlError::at(name.span, format!("The column {} is listed twice", name.text)));
         }
         row[index] = with_compiler(settings, |compiler| compiler.constant_within(expr, ty, &budget, cx))?;
+        find_dropped(expr, ty, name.as_str(), &mut dropped);
     }
     let timestamp = row.pop().unwrap_or_default();
-    assemble(target, row, &timestamp).map_err(|error| error.or_at(insert.target.span))
+    let row = assemble(target, row, &timestamp).map_err(|error| error.or_at(insert.target.span))?;
+    let warning = (!dropped.is_empty()).then(|| {
+        format!("The row was inserted without the unknown fields {}", Vec::from_iter(dropped).join(", "))
+    });
+    Ok(InsertRow { warning, ..row })
+}
+
+/// Collects the fields in the `STRUCT` constructors of a value that its type does not have.
+fn find_dropped(expr: &Expr, ty: &SqlType, path: &str, dropped: &mut BTreeSet<String>) {
+    match (&expr.kind, ty) {
+        (ExprKind::Struct(given), SqlType::Struct(fields)) => {
+            let types: BTreeMap<_, _> = fields.iter().map(|field| (&field.name, &field.ty)).collect();
+            for (name, value) in given {
+                let path = format!("{path}->{}", name.text);
+                match types.get(&name.text) {
+                    Some(ty) => find_dropped(value, ty, &path, dropped),
+                    None => _ = dropped.insert(path),
+                }
+            }
+        }
+        (ExprKind::Array(_), SqlType::Array(inner)) | (ExprKind::Map(_), SqlType::Map(_, inner)) => {
+            expr.children().into_iter().for_each(|child| find_dropped(child, inner, path, dropped));
+        }
+        _ => expr.children().into_iter().for_each(|child| find_dropped(child, ty, path, dropped)),
+    }
 }
 
 fn check_target(target: &Source, settings: &Settings) -> Result<(), SqlError> {
@@ -132,7 +160,8 @@ fn assemble(target: &Arc<Source>, row: Vec<Value>, timestamp: &Value) -> Result<
         Value::Int64(millis) => Some(millis),
         _ => None,
     };
-    let mut insert = InsertRow { target: target.clone(), timestamp, key: Vec::new(), value: Vec::new() };
+    let mut insert =
+        InsertRow { target: target.clone(), timestamp, key: Vec::new(), value: Vec::new(), warning: None };
     for (column, value) in target.columns.iter().zip(row) {
         match column.role {
             Role::Key if value.is_null() && target.is_table() => {

@@ -46,6 +46,8 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     (TOPIC_PREFIX, "", Text),
     (THROW_ON_INVALID_TIMESTAMP, "false", Flag),
     (FAIL_ON_DESERIALIZATION, "false", Flag),
+    // It has no default of its own, so that `ALTER SYSTEM` reaches the queries that have not set it.
+    ("ksql.fail.on.production.error", "", Flag),
     (REPLACE_ENABLED, "true", Flag),
     (INSERT_VALUES_ENABLED, "true", Flag),
     (FINAL_ENABLED, "true", Flag),
@@ -72,6 +74,31 @@ const DEFINITIONS: &[(&str, &str, Kind)] = &[
     ("ksql.streams.statestore.cache.max.bytes", "", Number { min: 0 }),
     ("ksql.streams.max.task.idle.ms", "0", Number { min: -1 }),
 ];
+
+/// Settings of a query's Kafka clients. Their defaults are the server's client properties.
+const OF_CLIENTS: &[(&str, &str, Kind)] = &[
+    ("ksql.streams.batch.size", "", Number { min: 0 }),
+    ("ksql.streams.compression.type", "", Choice(&["none", "gzip", "snappy", "lz4", "zstd"])),
+    ("ksql.streams.delivery.timeout.ms", "", Number { min: 0 }),
+    ("ksql.streams.fetch.max.wait.ms", "", Number { min: 0 }),
+    ("ksql.streams.fetch.min.bytes", "", Number { min: 0 }),
+    ("ksql.streams.isolation.level", "", Choice(&["read_committed", "read_uncommitted"])),
+    ("ksql.streams.linger.ms", "", Number { min: 0 }),
+    ("ksql.streams.max.partition.fetch.bytes", "", Number { min: 0 }),
+    ("ksql.streams.max.request.size", "", Number { min: 0 }),
+    ("ksql.streams.task.timeout.ms", "", Number { min: 0 }),
+    ("ksql.streams.transaction.timeout.ms", "", Number { min: 1 }),
+];
+
+/// The keys of `StreamsConfig`, `ProducerConfig` and `ConsumerConfig` in Kafka 4.4, without those of [`CONNECTION_PREFIXES`].
+const KAFKA_SETTINGS: &str = include_str!("kafka_settings.txt");
+/// Stands for all settings of internal topics.
+const TOPIC_SETTINGS: &str = "ksql.streams.topic.*";
+const CLIENT_PREFIXES: &[&str] =
+    &["consumer.", "producer.", "admin.", "main.consumer.", "restore.consumer.", "global.consumer."];
+/// Ignoring one of these would leave a query less protected than its author expects.
+const CONNECTION_PREFIXES: &[&str] =
+    &["bootstrap.servers", "config.providers", "interceptor.", "sasl.", "security.", "ssl."];
 
 /// A request cannot loosen these if the server has set them. As in ksqlDB, it can enable table scans for itself.
 const LIMITS: &[&str] = &[
@@ -153,6 +180,22 @@ impl Settings {
         find(name).is_some()
     }
 
+    /// Whether a server's configuration gives the default of this setting for `SET`, instead of a property of its Kafka clients.
+    #[doc(hidden)]
+    pub fn is_session_default(name: &str) -> bool {
+        find(name).is_some_and(|(name, ..)| own().any(|(known, ..)| known == name))
+    }
+
+    /// A warning for each setting of Kafka that is set, and that no query applies.
+    #[doc(hidden)]
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        let ignored = self
+            .0
+            .keys()
+            .filter(|name| own().chain(OF_CLIENTS.iter().copied()).all(|(known, ..)| known != *name));
+        ignored.map(|name| format!("The setting {name} has no effect on a single query"))
+    }
+
     /// The value or the default, if there is one. Flags and choices are in lower case.
     pub fn get(&self, name: &str) -> Option<&str> {
         let (name, default, _) = find(name)?;
@@ -171,7 +214,7 @@ impl Settings {
 
     /// All settings that have an effect, with their values.
     pub fn list(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
-        DEFINITIONS.iter().map(|(name, ..)| (*name, self.get(name)))
+        DEFINITIONS.iter().chain(OF_CLIENTS).map(|(name, ..)| (*name, self.get(name)))
     }
 
     /// The values that have been set.
@@ -218,16 +261,33 @@ impl Kind {
 }
 
 fn all() -> impl Iterator<Item = (&'static str, &'static str, Kind)> {
+    own().chain(OF_CLIENTS.iter().copied()).chain(KAFKA_SETTINGS.lines().map(|name| (name, "", Text)))
+}
+
+/// A name without the prefixes of Kafka Streams and of a client.
+fn short_name(name: &str) -> &str {
+    let name = name.strip_prefix(STREAMS_PREFIX).unwrap_or(name);
+    CLIENT_PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name)
+}
+
+fn own() -> impl Iterator<Item = (&'static str, &'static str, Kind)> {
     DEFINITIONS.iter().copied().chain(WITHOUT_EFFECT.iter().map(|(name, kind)| (*name, "", *kind)))
 }
 
 fn find(name: &str) -> Option<(&'static str, &'static str, Kind)> {
-    let short = name.strip_prefix(STREAMS_PREFIX).unwrap_or(name);
-    let short = short.strip_prefix("consumer.").unwrap_or(short);
+    let short = short_name(name);
+    if short.starts_with("topic.") {
+        return Some((TOPIC_SETTINGS, "", Text));
+    }
     all().find(|(known, ..)| *known == name || known.strip_prefix(STREAMS_PREFIX) == Some(short))
 }
 
 fn unknown(name: &str) -> SqlError {
+    if CONNECTION_PREFIXES.iter().any(|prefix| short_name(name).starts_with(prefix)) {
+        return SqlError::new(format!("The setting '{name}' cannot be changed by a request"))
+            .with_hint("All queries use the server's connection to Kafka.");
+    }
+
     let names = all().flat_map(|(known, ..)| [known, known.trim_start_matches(STREAMS_PREFIX)]);
     SqlError::new(format!("Unknown setting '{name}'")).suggest(name, names)
 }

@@ -241,7 +241,8 @@ impl ClientProperties {
 
     /// Who logs in, if `security.protocol` says that somebody does. The user stands in `sasl.jaas.config`, or in `sasl.username` and
     /// `sasl.password` as clients of librdkafka have it.
-    fn credentials(&self) -> Result<Option<Credentials>, SettingsError> {
+    #[doc(hidden)]
+    pub fn credentials(&self) -> Result<Option<Credentials>, SettingsError> {
         let Some(mechanism) = self.mechanism()? else { return Ok(None) };
         if self.tickets()?.is_some() {
             // They are shown when a connection is made.

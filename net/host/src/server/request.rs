@@ -46,6 +46,7 @@ impl Server {
         let mut serving = Serving { id: self.next_id(), connection, slot: None, charge: None, task: None };
         serving.connection.note(serving.id, false);
         let mut response = self.dispatch(&mut serving, request).await.ok_or_else(aborted)?;
+        self.response_headers.apply(response.headers_mut());
         let (status, elapsed) = (response.status(), start.elapsed());
         lock(&self.counters).count(&method, status, elapsed);
         tracing::debug!(

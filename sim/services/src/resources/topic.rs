@@ -10,7 +10,7 @@ use crate::lifecycle::Meanwhile::Anything;
 use crate::lifecycle::pattern::{any, listing};
 use crate::lifecycle::{Object, Step, pick};
 
-const NO_TOPIC: u16 = 40401;
+const NO_TOPIC: u16 = 40403;
 const NO_PARTITION: u16 = 40402;
 const REFUSED: u16 = 40002;
 

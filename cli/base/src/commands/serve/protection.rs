@@ -14,6 +14,7 @@ use crate::properties::Properties;
 
 pub(super) struct Protection {
     pub(super) audit: Audit,
+    pub(super) validation: super::validation::Validation,
     pub(super) secure: Option<Secure>,
     own: Option<OwnClient>,
     /// Whether the first client listener uses PLAINTEXT.
@@ -27,7 +28,14 @@ impl Protection {
         let own = OwnClient::of(given, node);
         let protocol = node.broker_listeners().next().map(|listener| node.security_protocol(&listener.name));
         let audit = Audit::read(given, own.as_ref(), node.roles.broker)?;
-        Ok(Self { audit, secure, own, is_open: protocol == Some(SecurityProtocol::Plaintext), address: None })
+        Ok(Self {
+            audit,
+            validation: super::validation::Validation::read(given),
+            secure,
+            own,
+            is_open: protocol == Some(SecurityProtocol::Plaintext),
+            address: None,
+        })
     }
 
     /// Whether services can reach the broker.
@@ -81,7 +89,7 @@ impl Protection {
             .transpose()
     }
 
-    fn security(&self) -> Option<Security> {
+    pub(super) fn security(&self) -> Option<Security> {
         self.own.as_ref().filter(|_| !self.is_open)?.security()
     }
 }

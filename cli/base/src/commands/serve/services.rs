@@ -146,10 +146,21 @@ impl Services {
         self.outcome.is_ok()
     }
 
+    pub(super) fn start_validation(&self) {
+        self.protection.validation.start(self.chosen.iter().any(|(entry, ..)| entry.name == "registry"));
+    }
+
     /// Records the result of a start.
     fn add(&mut self, name: &'static str, trust: &[(String, String)], started: Result<Started, Error>) {
         let outcome = match started {
             Ok(started) => {
+                if name == "registry" {
+                    self.protection.validation.on_registry(
+                        &started.url,
+                        trust,
+                        self.protection.security().as_ref(),
+                    );
+                }
                 let announced = console::announce(name, &started.url, trust);
                 self.running.push(Running::watch(name, started));
                 announced

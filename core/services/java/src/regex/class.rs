@@ -61,6 +61,27 @@ impl Set {
         }
     }
 
+    fn ranges(&self) -> hir::ClassUnicode {
+        let combined = |sets: &[Self], combine: fn(&mut hir::ClassUnicode, &hir::ClassUnicode)| {
+            let all = sets.iter().map(Self::ranges).reduce(|mut all, next| {
+                combine(&mut all, &next);
+                all
+            });
+            all.unwrap_or_else(hir::ClassUnicode::empty)
+        };
+        match self {
+            Self::Range(low, high) => hir::ClassUnicode::new([ClassUnicodeRange::new(*low, *high)]),
+            Self::Category(ranges) => hir::ClassUnicode::new(ranges.iter().copied()),
+            Self::Not(set) => {
+                let mut ranges = set.ranges();
+                ranges.negate();
+                ranges
+            }
+            Self::Union(sets) => combined(sets, hir::ClassUnicode::union),
+            Self::Intersection(sets) => combined(sets, hir::ClassUnicode::intersect),
+        }
+    }
+
     /// One bit for each member in ASCII.
     fn ascii(&self) -> u128 {
         let below = |code: u32| 1_u128.checked_shl(code).map_or(u128::MAX, |bit| bit - 1);
@@ -98,6 +119,10 @@ pub(super) struct Class {
 impl Class {
     pub(super) fn new(set: Set) -> Self {
         Self { ascii: set.ascii(), size: set.size().max(1), set }
+    }
+
+    pub(super) fn ranges(&self) -> hir::ClassUnicode {
+        self.set.ranges()
     }
 
     /// The length of the character at a position, if it is a member.

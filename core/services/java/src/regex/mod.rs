@@ -1,6 +1,7 @@
 //! `java.util.regex`, with a limit on the total work of a search. Decision 0040 says why no crate does the matching.
 
 mod class;
+mod ecma;
 mod matcher;
 mod program;
 mod syntax;
@@ -11,6 +12,7 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
+pub use ecma::regex_to_ecma;
 use matcher::Matcher;
 use program::Program;
 

@@ -1,6 +1,7 @@
 //! The context of a handler, and what several handlers need.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use klamm_service::Principal;
 use klamm_service::access::{AclView, Kind};
@@ -16,6 +17,11 @@ use crate::model::settings::{Config, Mode};
 use crate::model::state::State;
 use crate::model::subject;
 use crate::permissions::Operation;
+
+/// The bytes of stored schemas that a handler parses or compares before the thread serves other inputs.
+const TURN_BYTES: usize = 128 << 10;
+/// What each of them counts in addition to its text.
+const SCHEMA_OVERHEAD_BYTES: usize = 500;
 
 /// What handlers read.
 pub(crate) struct Sources<'a> {
@@ -38,12 +44,44 @@ pub(crate) struct Call<'a> {
     pub(super) skips_compatibility: bool,
     /// To be written in one transaction, unless the handler fails.
     pub(super) records: Vec<Record>,
+    spent_bytes: usize,
 }
 
 impl<'a> Call<'a> {
     pub(crate) fn new(request: &'a Request, sources: Sources<'a>) -> Self {
         let Sources { state, parser, config, cluster_id, acls, skips_compatibility } = sources;
-        Self { request, state, parser, config, cluster_id, acls, skips_compatibility, records: Vec::new() }
+        Self {
+            request,
+            state,
+            parser,
+            config,
+            cluster_id,
+            acls,
+            skips_compatibility,
+            records: Vec::new(),
+            spent_bytes: 0,
+        }
+    }
+
+    /// Announces work whose result the parser keeps. Fails with [`Code::Unfinished`] if it must wait for the next turn.
+    pub(super) fn spend(&mut self, bytes: usize) -> Result<()> {
+        if self.spent_bytes >= TURN_BYTES {
+            return Err(Code::Unfinished.because(""));
+        }
+        self.spent_bytes += bytes + SCHEMA_OVERHEAD_BYTES;
+        Ok(())
+    }
+
+    /// The readable subjects of this name in the other contexts, unless the request names a context or the subject is an alias.
+    pub(super) fn namesakes(&self, name: &str) -> Vec<String> {
+        if self.request.argument("subject") != name || name.starts_with(":.") {
+            return Vec::new();
+        }
+
+        let names = self.state.contexts().map(|context| subject::join(context, name));
+        names
+            .filter(|it| it != name && !self.state.versions(it).is_empty() && self.may(Operation::Read, it))
+            .collect()
     }
 
     pub(super) fn may(&self, operation: Operation, name: &str) -> bool {
@@ -111,13 +149,29 @@ impl<'a> Call<'a> {
     /// The text of a version in the requested `format`.
     pub(super) fn text<'v>(&mut self, name: &str, version: &'v Version) -> Result<Cow<'v, str>> {
         let content = &version.schema.content;
-        if content.format == klamm_schema::Format::Protobuf
-            && self.request.text("format") == "serialized"
-            && let Some(serialized) = self.parser.stored(self.state, name, version)?.serialized()
-        {
-            return Ok(serialized.into());
+        let format = self.request.text("format").to_ascii_lowercase();
+        match (content.format, &*format) {
+            (klamm_schema::Format::Protobuf, "serialized" | "ignore_extensions") => {}
+            (klamm_schema::Format::Avro, "resolved") => self.require_readable_references(name, version)?,
+            _ => return Ok(Cow::Borrowed(&content.text)),
         }
-        Ok(Cow::Borrowed(&content.text))
+
+        let formatted = self.parser.stored(self.state, name, version)?.formatted(&format)?;
+        Ok(formatted.map_or(Cow::Borrowed(&content.text), Cow::Owned))
+    }
+
+    fn require_readable_references(&self, name: &str, version: &Version) -> Result<()> {
+        let (mut pending, mut seen) = (vec![(name, version)], BTreeSet::new());
+        while let Some((from, version)) = pending.pop() {
+            for reference in &version.schema.content.references {
+                let name = subject::qualify(subject::context_of(from), &reference.subject);
+                self.require(Operation::Read, &name)?;
+                let target =
+                    self.state.entry(&name, reference.version).map(|(name, version)| (&**name, version));
+                pending.extend(target.filter(|(name, version)| seen.insert((*name, version.number))));
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn show(&mut self, name: &str, version: &Version) -> Result<Response> {

@@ -6,30 +6,41 @@ use super::call::Call;
 use super::request::Selector;
 use super::response::Response;
 use super::submission::Submission;
-use crate::error::Result;
-use crate::model::schema::Version;
+use crate::error::{ApiError, Code, Result};
+use crate::model::schema::{Guid, Version};
 use crate::model::settings::CompatibilityLevel;
 use crate::permissions::Operation;
 
 pub(super) fn test_subject(call: &mut Call<'_>) -> Result<Response> {
     let name = call.subject(Operation::Read)?;
-    let new = Submission::read(call, name)?;
-    new.definition.check_new()?;
-    let problems = with_level(call, &new);
-    Ok(verdict(call, &problems))
+    test(call, name, with_level)
 }
 
 pub(super) fn test_version(call: &mut Call<'_>) -> Result<Response> {
     let (name, selector) = (call.subject(Operation::Read)?, call.request.selector()?);
-    let version = match call.version(&name, selector, false) {
+    let version = match (call.version(&name, selector, false), selector) {
+        (Ok(version), _) => Some(version),
         // The first schema of a subject is compatible.
-        Err(_) if selector == Selector::Latest => None,
-        found => Some(found?),
+        (Err(_), Selector::Latest) => None,
+        (Err(_), Selector::Number(number)) => return Err(ApiError::version_not_found(number)),
     };
-    let new = Submission::read(call, name)?;
-    new.definition.check_new()?;
-    let version = version.filter(|version| is_in_group(&new, version));
-    let problems = version.map(|version| compare(call, &new, version)).unwrap_or_default();
+    test(call, name, |call, new| {
+        let version = version.filter(|version| is_in_group(new, version));
+        Ok(version.map(|version| compare(call, new, version)).unwrap_or_default())
+    })
+}
+
+fn test(
+    call: &mut Call<'_>,
+    name: String,
+    problems: impl FnOnce(&mut Call<'_>, &Submission) -> Result<Vec<String>>,
+) -> Result<Response> {
+    let problems = match Submission::read(call, name).and_then(|new| new.validate(call).map(|()| new)) {
+        Err(error) if error.code == Code::InvalidSchema && call.request.flag("verbose") => {
+            vec![error.message]
+        }
+        new => problems(call, &new?)?,
+    };
     Ok(verdict(call, &problems))
 }
 
@@ -41,14 +52,31 @@ fn verdict(call: &Call<'_>, problems: &[String]) -> Response {
 }
 
 /// Why the subject's level does not allow the schema: the problems with the latest version that has any.
-pub(super) fn with_level(call: &mut Call<'_>, new: &Submission) -> Vec<String> {
+pub(super) fn with_level(call: &mut Call<'_>, new: &Submission) -> Result<Vec<String>> {
     let count = if level(new).is_transitive() { usize::MAX } else { 1 };
     let versions =
         call.state.live(&new.subject).rev().filter(|version| is_in_group(new, version)).take(count);
-    versions
-        .map(|version| compare(call, new, version))
-        .find(|problems| !problems.is_empty())
-        .unwrap_or_default()
+    let inputs = (
+        &new.subject,
+        new.content.format,
+        new.content.digest(),
+        level(new),
+        new.settings.policy(call.config),
+    );
+    let inputs = Guid::of(&format!("{inputs:?}"));
+
+    for version in versions {
+        let comparison = Guid::of(&format!("{inputs} {} {}", version.schema.id, version.schema.digest));
+        if !call.parser.is_compatible(comparison) {
+            call.spend(new.content.text.len() + version.schema.content.text.len())?;
+            let problems = compare(call, new, version);
+            if !problems.is_empty() {
+                return Ok(problems);
+            }
+            call.parser.note_compatible(comparison);
+        }
+    }
+    Ok(Vec::new())
 }
 
 fn level(new: &Submission) -> CompatibilityLevel {
@@ -79,7 +107,7 @@ fn compare(call: &mut Call<'_>, new: &Submission, version: &Version) -> Vec<Stri
     ];
     let mut problems = Vec::new();
     for (_, reader, writer, direction) in directions.into_iter().filter(|(applies, ..)| *applies) {
-        for found in reader.incompatibilities(writer, new.settings.policy()) {
+        for found in reader.incompatibilities(writer, new.settings.policy(call.config)) {
             let (rule, path, message) = (found.rule, found.path, found.message);
             problems.push(format!("{rule} at {path}: {message} ({}: {direction})", level.name()));
         }

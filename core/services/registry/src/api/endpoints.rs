@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use klamm_schema::Format;
 use klamm_service::access::{Kind, Need, RouteAccess};
-use klamm_service::http::HeaderValue;
 use klamm_service::http::header::{ALLOW, CONTENT_TYPE};
+use klamm_service::http::{HeaderValue, StatusCode};
 use klamm_service::routes::{RouteEntry, RouteError, RouteTable};
 use klamm_service::{RequestHead, isolate};
 use serde_json::json;
@@ -68,6 +68,7 @@ macro_rules! endpoints {
 endpoints! {
     GET "/" [] needs Each => Constant root,
         "Check that the registry responds", "" -> "Empty";
+    POST "/" [] needs Each => Constant root, "Check that the registry accepts POST", "" -> "Empty";
     GET "/openapi.json" [] needs Each => Constant description,
         "Get this description", "" -> "Empty";
     GET "/v1/metadata/id" [] needs Each => Read cluster,
@@ -76,7 +77,7 @@ endpoints! {
         "Get the server version", "" -> "ServerVersion";
     GET "/schemas/types" [] needs Each => Constant types,
         "List the schema types", "" -> "Names";
-    GET "/schemas" [subjectPrefix deleted latestOnly offset limit] needs Each => Read subjects::schemas,
+    GET "/schemas" [subjectPrefix aliases deleted latestOnly ruleType offset limit] needs Each => Read subjects::schemas,
         "List versions with their schemas", "" -> "Versions";
     GET "/schemas/ids/{id}" [subject format fetchMaxId] needs Each => Immutable ids::schema,
         "Get a schema by id", "" -> "Schema";
@@ -130,15 +131,15 @@ endpoints! {
         "Get the global mode", "" -> "Mode";
     PUT "/mode" [force] needs Configure => RepeatableWrite settings::set_mode,
         "Set the global mode", "Mode" -> "Mode";
-    DELETE "/mode" [] needs Configure => Write settings::delete_mode,
+    DELETE "/mode" [recursive] needs Configure => Write settings::delete_mode,
         "Delete the global mode", "" -> "Mode";
     GET "/mode/{subject}" [defaultToGlobal] needs Read => Read settings::mode,
         "Get a subject's mode", "" -> "Mode";
     PUT "/mode/{subject}" [force] needs Configure => RepeatableWrite settings::set_mode,
         "Set a subject's mode", "Mode" -> "Mode";
-    DELETE "/mode/{subject}" [] needs Configure => Write settings::delete_mode,
+    DELETE "/mode/{subject}" [recursive] needs Configure => Write settings::delete_mode,
         "Delete a subject's mode", "" -> "Mode";
-    GET "/contexts" [offset limit] needs Each => Read subjects::contexts,
+    GET "/contexts" [contextPrefix offset limit] needs Each => Read subjects::contexts,
         "List contexts", "" -> "Names";
     DELETE "/contexts/{context}" [] needs Delete => RepeatableWrite delete::context,
         "Delete an empty context", "" -> "";
@@ -165,10 +166,6 @@ impl RouteEntry for Endpoint {
     fn path(&self) -> &'static str {
         self.path
     }
-
-    fn answers_head(&self) -> bool {
-        false
-    }
 }
 
 /// Finds the endpoint of a request. Every path is also available below `/contexts/{context}`.
@@ -183,7 +180,9 @@ pub(crate) fn route(
         }
         path => (DEFAULT_CONTEXT.to_owned(), path),
     };
-    let endpoint = RouteTable::new(ENDPOINTS).find(head.method.as_str(), path).map_err(rejection)?;
+    let endpoint = RouteTable::new(ENDPOINTS)
+        .find(head.method.as_str(), path)
+        .map_err(|error| without_endpoint(&head, error))?;
     let arguments = endpoint.parameters().map(|(index, name)| (name, path[index].to_string())).collect();
     Ok((endpoint, Request { head, body, context, arguments, declared: endpoint.query }))
 }
@@ -206,13 +205,16 @@ pub(crate) fn declared(head: &RequestHead) -> RouteAccess {
     RouteAccess { is_change: endpoint.access.is_write(), ..need.into() }
 }
 
-fn rejection(error: RouteError) -> Response {
+fn without_endpoint(head: &RequestHead, error: RouteError) -> Response {
     match error {
         RouteError::NotFound => Code::NotFound.because("HTTP 404 Not Found").into(),
-        RouteError::MethodNotAllowed(allowed) => {
-            let allowed = HeaderValue::try_from(allowed.join(", ")).expect("methods are ASCII");
-            Response::from(Code::MethodNotAllowed.because("HTTP 405 Method Not Allowed"))
-                .header(ALLOW, allowed)
+        RouteError::MethodNotAllowed(mut allowed) => {
+            allowed.extend(allowed.contains(&"GET").then_some("HEAD").into_iter().chain(["OPTIONS"]));
+            let response = match head.method.as_str() {
+                "OPTIONS" => Response::new(StatusCode::OK, ""),
+                _ => Code::MethodNotAllowed.because("HTTP 405 Method Not Allowed").into(),
+            };
+            response.header(ALLOW, HeaderValue::try_from(allowed.join(", ")).expect("methods are ASCII"))
         }
     }
 }

@@ -40,7 +40,7 @@ fn find<'a>(call: &Call<'a>) -> Result<Entry<'a>> {
 fn show(call: &mut Call<'_>, (name, version): Entry<'_>, max_id: Option<i32>) -> Result<Response> {
     let text = call.text(name, version)?;
     let mut json = VersionJson::new(name, version);
-    (json.subject, json.version, json.id, json.deleted) = (None, None, None, None);
+    json.id = None;
     (json.schema, json.max_id) = (&text, max_id);
     Ok(Response::json(&json))
 }

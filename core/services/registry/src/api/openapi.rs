@@ -78,7 +78,7 @@ fn responses(endpoint: &Endpoint) -> Map<String, Value> {
             reads,
             "422",
             "42201 schema, 42202 version, 42203 level, 42204 mode, 42205 not permitted, 42206 referenced, \
-             42207 id mismatch, 42208 subject, 42209 too large, 42210 rule set, 42211 context not empty.",
+             42208 subject, 42209 too large, 42210 rule set, 42211 context not empty.",
         ),
         (reads, "500", "50001 store, 50002 timeout, 50003 forwarding, 50004 no leader."),
     ];

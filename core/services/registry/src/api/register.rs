@@ -10,44 +10,62 @@ use super::submission::Submission;
 use crate::error::{ApiError, Code, Result};
 use crate::flaw::RegistryFlaw;
 use crate::model::record::Record;
-use crate::model::schema::{Content, Schema, Version};
-use crate::model::settings::Mode;
+use crate::model::schema::{Schema, Version};
 use crate::model::subject::{self, DEFAULT_CONTEXT};
 use crate::permissions::Operation;
 
 pub(super) fn look_up(call: &mut Call<'_>) -> Result<Response> {
-    let (name, with_deleted) = (call.subject(Operation::Read)?, call.request.flag("deleted"));
+    let name = call.subject(Operation::Read)?;
+    let miss = match look_up_in(call, name.clone()) {
+        Err(miss) if matches!(miss.code, Code::SubjectNotFound | Code::SchemaNotFound) => miss,
+        result => return result,
+    };
+
+    let mut results = call.namesakes(&name).into_iter().map(|other| look_up_in(call, other));
+    results
+        .find(|result| !result.as_ref().is_err_and(|error| error.code != Code::Unfinished))
+        .unwrap_or(Err(miss))
+}
+
+fn look_up_in(call: &mut Call<'_>, name: String) -> Result<Response> {
+    let with_deleted = call.request.flag("deleted");
     call.version(&name, Selector::Latest, with_deleted)?;
     let wanted = Submission::read(call, name)?;
     let is_visible = |version: &Version| with_deleted || !version.is_deleted;
-    let found = wanted
-        .find(call, |version| is_visible(version) && wanted.has_contract_of(&version.schema.content))
+    let found = match wanted
+        .find(call, |version| is_visible(version) && wanted.has_contract_of(&version.schema.content))?
+    {
         // Serializers know only the text.
-        .or_else(|| wanted.find(call, |version| is_visible(version) && wanted.is_bare));
+        None if wanted.is_bare => wanted.find(call, is_visible)?,
+        found => found,
+    };
     call.show(&wanted.subject, found.ok_or_else(|| Code::SchemaNotFound.because("Schema not found."))?)
 }
 
 pub(super) fn register(call: &mut Call<'_>) -> Result<Response> {
     let name = call.subject(Operation::Write)?;
     subject::check(&name)?;
-    let new = Submission::read(call, name)?;
+    let mut new = Submission::read(call, name)?;
+    let latest = call.state.live(&new.subject).next_back().map(|version| version.number);
     let existing = new.find(call, |version| {
         !version.is_deleted
             && new.has_contract_of(&version.schema.content)
             && new.id.is_none_or(|id| id == version.schema.id)
             && new.version.is_none_or(|number| number == version.number)
-    });
+            && (!new.wants_latest || latest == Some(version.number))
+    })?;
     if let Some(version) = existing {
-        return call.show(&new.subject, version);
+        // The same response as for the first registration, which precedes its record.
+        return call.show(&new.subject, &Version { timestamp_ms: None, ..version.clone() });
     }
     call.require_writable(&new.subject)?;
-    let version = match (call.state.mode(&new.subject), new.id) {
-        (Mode::Import, Some(id)) => import(call, &new, id)?,
-        (Mode::Import, None) => return Err(not_permitted(&new, "is in import mode, which needs an id")),
+    let version = match (call.state.mode(&new.subject).is_import(), new.id) {
+        (true, Some(id)) => import(call, &new, id)?,
+        (true, None) => return Err(not_permitted(&new, "is in import mode, which needs an id")),
         (_, Some(_)) => {
             return Err(not_permitted(&new, "is not in import mode, so the request cannot choose an id"));
         }
-        (_, None) => append(call, &new)?,
+        (_, None) => append(call, &mut new)?,
     };
     let context = subject::context_of(&new.subject);
     if context != DEFAULT_CONTEXT && !call.state.has_context_record(context) {
@@ -67,16 +85,17 @@ fn next_version(call: &Call<'_>, new: &Submission) -> Result<i32> {
     last.checked_add(1).ok_or_else(|| not_permitted(new, "has used all version numbers"))
 }
 
-fn append(call: &mut Call<'_>, new: &Submission) -> Result<Version> {
+fn append(call: &mut Call<'_>, new: &mut Submission) -> Result<Version> {
     let number = next_version(call, new)?;
     if let Some(given) = new.version.filter(|given| *given != number) {
         return Err(
             Code::InvalidSchema.because(format!("Invalid version {given}: the next version is {number}."))
         );
     }
-    new.definition.check_new()?;
+    new.set_number(number);
+    new.validate(call)?;
     require_live_references(call, new)?;
-    let problems = compatibility::with_level(call, new);
+    let problems = compatibility::with_level(call, new)?;
     if !problems.is_empty() && !call.skips_compatibility {
         return Err(Code::Incompatible.because(format!(
             "Schema being registered is incompatible with an earlier schema for subject \"{}\", details: [{}]",
@@ -84,11 +103,11 @@ fn append(call: &mut Call<'_>, new: &Submission) -> Result<Version> {
             problems.join("; ")
         )));
     }
-    let schema = match new.find_in_context(call) {
+    let schema = match new.find_in_context(call)? {
         Some(schema) => schema,
         None => Arc::new(Schema::new(next_id(call, new)?, new.content.clone())),
     };
-    Ok(Version { number, is_deleted: false, schema })
+    Ok(Version { number, is_deleted: false, schema, timestamp_ms: None })
 }
 
 fn require_live_references(call: &Call<'_>, new: &Submission) -> Result<()> {
@@ -116,28 +135,22 @@ fn import(call: &mut Call<'_>, new: &Submission, id: i32) -> Result<Version> {
     call.require(Operation::Configure, &subject::scope_of(&new.subject))?;
     let holder = call.state.with_id(subject::context_of(&new.subject), id).next();
     let schema = match holder {
-        Some((name, version)) if new.is_stored_as(call, name, version) => version.schema.clone(),
+        Some((name, version)) if new.is_stored_as(call, name, version)? => version.schema.clone(),
         Some(_) => {
             return Err(Code::NotPermitted.because(format!("The id {id} belongs to a different schema.")));
         }
         None => {
-            require_no_other_id(call, &new.subject, &new.content, id)?;
             let schema = Schema::new(id, new.content.clone());
-            Arc::new(Schema { recorded_guid: new.guid.or(schema.recorded_guid), ..schema })
+            Arc::new(Schema {
+                recorded_guid: new.guid.or(schema.recorded_guid),
+                message_indexes: new.message_indexes,
+                ..schema
+            })
         }
     };
     let number = new.version.map_or_else(|| next_version(call, new), Ok)?;
     if call.state.entry(&new.subject, number).is_some_and(|(_, version)| version.schema.id != id) {
         return Err(not_permitted(new, &format!("has a different schema as version {number}")));
     }
-    Ok(Version { number, is_deleted: false, schema })
-}
-
-fn require_no_other_id(call: &Call<'_>, name: &str, content: &Content, id: i32) -> Result<()> {
-    let mut same = call.state.with_guid(subject::context_of(name), content.digest());
-    match same.find(|(_, version)| version.schema.content == *content) {
-        Some((_, other)) => Err(Code::IdMismatch
-            .because(format!("The schema is registered with id {}, not {id}.", other.schema.id))),
-        None => Ok(()),
-    }
+    Ok(Version { number, is_deleted: false, schema, timestamp_ms: None })
 }

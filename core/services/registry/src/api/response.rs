@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use klamm_service::http::header::{ACCEPT, CONTENT_TYPE};
 use klamm_service::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use klamm_service::{Body, Cx, ExchangeId, ResponseHead};
+use klamm_service::{Body, Cx, ExchangeId, HttpEffect, ResponseHead};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::error::ApiError;
+use super::Listing;
+use crate::error::{ApiError, Code};
 use crate::model::record::to_json;
 
 pub(crate) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -20,11 +21,18 @@ pub(crate) const MEDIA_TYPES: [&str; 4] =
 pub(crate) struct Response {
     pub(crate) head: ResponseHead,
     pub(crate) body: Bytes,
+    /// The chunks that follow `body`.
+    pub(crate) rest: Option<Box<Listing>>,
 }
 
 impl Response {
     pub(crate) fn new(status: StatusCode, body: impl Into<Bytes>) -> Self {
-        Self { head: ResponseHead::new(status), body: body.into() }
+        Self { head: ResponseHead::new(status), body: body.into(), rest: None }
+    }
+
+    /// See [`Code::Unfinished`].
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.head.status == Code::Unfinished.status()
     }
 
     pub(crate) fn json(value: &impl Serialize) -> Self {
@@ -45,7 +53,12 @@ impl Response {
         if !self.body.is_empty() && !self.head.headers.contains_key(CONTENT_TYPE) {
             self.head = self.head.content_type(media_type);
         }
-        cx.respond_with(id, self.head, Body::Full(self.body));
+        if self.rest.is_none() {
+            return cx.respond_with(id, self.head, Body::Full(self.body));
+        }
+
+        cx.respond_with(id, self.head, Body::Streamed);
+        cx.http(id, HttpEffect::Data(self.body));
     }
 }
 

@@ -1,5 +1,6 @@
 //! `/config` and `/mode`, of a subject or of a context.
 
+use klamm_schema::json::coerced;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -58,6 +59,16 @@ fn take_variant<T: for<'de> Deserialize<'de>>(
 pub(super) fn set_config(call: &mut Call<'_>) -> Result<Response> {
     let scope = changeable_scope(call)?;
     let mut body: Map<String, Value> = call.request.json()?;
+    let cleared: Vec<String> =
+        body.iter().filter(|(_, value)| value.is_null()).map(|(name, _)| name.clone()).collect();
+    for name in ["normalize", "validateFields", "validateNewSchemas", "validateRules"] {
+        if let Some(value) = body.get_mut(name)
+            && let Ok(flag) = coerced::<_, bool>(&*value)
+        {
+            *value = flag.into();
+        }
+    }
+
     // Some clients send what they have read.
     let as_read = take_variant(&mut body, "compatibilityLevel", CompatibilityLevel::NAMES)?;
     let level = take_variant::<CompatibilityLevel>(&mut body, "compatibility", CompatibilityLevel::NAMES)?
@@ -67,7 +78,7 @@ pub(super) fn set_config(call: &mut Call<'_>) -> Result<Response> {
     let mut change: Config = serde_json::from_value(body.into())
         .map_err(|error| Code::BadRequest.because(format!("Invalid request body: {error}")))?;
     (change.compatibility_level, change.compatibility_policy) = (level, policy);
-    if change == Config::default() {
+    if change == Config::default() && cleared.is_empty() {
         return Err(Code::InvalidLevel.because("The request changes no setting: set \"compatibility\"."));
     }
     [&change.default_rule_set, &change.override_rule_set]
@@ -81,11 +92,21 @@ pub(super) fn set_config(call: &mut Call<'_>) -> Result<Response> {
     let mut echo = serde_json::json!(Config { compatibility_level: None, ..change.clone() });
     level.into_iter().for_each(|level| echo["compatibility"] = level.name().into());
     let old = call.state.own_config(&scope);
-    let new = change.or(old.unwrap_or(&Config::default()));
-    if old != Some(&new) {
-        call.records.push(Record::Config(scope, Some(Box::new(new))));
+    let new = change.or(&old.map(|old| without(old, &cleared)).unwrap_or_default());
+    let new = Some(new).filter(|new| *new != Config::default());
+    if old != new.as_ref() {
+        call.records.push(Record::Config(scope, new.map(Box::new)));
     }
     Ok(Response::json(&echo))
+}
+
+/// The settings other than those with these names in a request.
+fn without(config: &Config, names: &[String]) -> Config {
+    let mut json = serde_json::json!(config);
+    for name in names {
+        json[if name == "compatibility" { "compatibilityLevel" } else { name }] = Value::Null;
+    }
+    serde_json::from_value(json).expect("every setting is optional")
 }
 
 pub(super) fn delete_config(call: &mut Call<'_>) -> Result<Response> {
@@ -120,8 +141,12 @@ pub(super) fn set_mode(call: &mut Call<'_>) -> Result<Response> {
     let scope = mode_scope(call)?;
     let body: Map<String, Value> = call.request.json()?;
     let mode: Mode = body.get("mode").and_then(Value::as_str).and_then(variant).ok_or_else(|| {
-        Code::InvalidMode.because("Invalid mode: expected READWRITE, READONLY, READONLY_OVERRIDE or IMPORT.")
+        Code::InvalidMode
+            .because("Invalid mode: expected READWRITE, READONLY, READONLY_OVERRIDE, IMPORT or FORWARD.")
     })?;
+    if mode == Mode::Forward && !subject::split(&scope).1.is_empty() {
+        return Err(Code::InvalidMode.because("The mode FORWARD cannot be set for one subject."));
+    }
     let starts_import = mode == Mode::Import && call.state.mode(&scope) != Mode::Import;
     if starts_import
         && !call.request.flag("force")
@@ -139,6 +164,19 @@ pub(super) fn set_mode(call: &mut Call<'_>) -> Result<Response> {
 
 pub(super) fn delete_mode(call: &mut Call<'_>) -> Result<Response> {
     let scope = mode_scope(call)?;
+    if call.request.flag("recursive")
+        && let (context, "") = subject::split(&scope)
+    {
+        for name in call
+            .state
+            .scopes_with_mode()
+            .filter(|name| **name != scope && subject::context_of(name) == context)
+        {
+            call.require(Operation::Configure, name)?;
+            call.records.push(Record::Mode(name.clone(), None));
+        }
+    }
+
     let previous = call.state.own_mode(&scope);
     let mode = previous.unwrap_or_else(|| call.state.mode(&scope));
     match previous {

@@ -1,30 +1,36 @@
 //! Reading subjects, their versions, and contexts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::http::StatusCode;
 
 use super::call::Call;
+use super::listing::Listing;
 use super::request::Selector;
 use super::response::Response;
 use crate::error::{ApiError, Code, Result};
-use crate::model::schema::{Version, VersionJson};
+use crate::model::schema::Version;
 use crate::model::subject::{self, ALL_CONTEXTS, DEFAULT_CONTEXT, Name};
 use crate::permissions::Operation;
 
-/// The readable subjects that `subjectPrefix` selects. Without it: those of all contexts, or of the context in the path.
 fn selected<'a>(call: &Call<'a>) -> impl Iterator<Item = (&'a Name, &'a [Version])> {
+    let (start, is_selected) = selection(call);
+    call.state.subjects(&start).filter(move |(name, _)| is_selected(name))
+}
+
+/// The test for the readable subjects that `subjectPrefix` selects, and how their names start. Without the parameter: those of
+/// all contexts, or of the context in the path.
+fn selection(call: &Call<'_>) -> (String, impl Fn(&str) -> bool) {
     let given = call.request.values("subjectPrefix").next();
     let everywhere = match &given {
         Some(prefix) => prefix.strip_prefix(ALL_CONTEXTS).map(str::to_owned),
         None => (call.request.context == DEFAULT_CONTEXT).then(String::new),
     };
     let prefix = subject::qualify(&call.request.context, &given.unwrap_or_default());
-    let subjects = call.state.subjects(if everywhere.is_some() { "" } else { &prefix });
-    subjects.filter(move |(name, _)| {
+    (if everywhere.is_some() { String::new() } else { prefix.clone() }, move |name: &str| {
         let is_selected = match &everywhere {
             Some(prefix) => subject::split(name).1.starts_with(prefix),
-            None => subject::context_of(name) == subject::context_of(&prefix),
+            None => name.starts_with(&prefix) && subject::context_of(name) == subject::context_of(&prefix),
         };
         is_selected && call.may(Operation::Read, name)
     })
@@ -44,12 +50,40 @@ pub(super) fn list(call: &mut Call<'_>) -> Result<Response> {
 
 pub(super) fn schemas(call: &mut Call<'_>) -> Result<Response> {
     let (with_deleted, only_latest) = (call.request.flag("deleted"), call.request.flag("latestOnly"));
-    let versions = selected(call).flat_map(|(name, versions)| {
+    let (aliases, rule_type) = (aliases(call), call.request.text("ruleType"));
+    let (_, is_selected) = selection(call);
+    let is_target = |(name, aliases): &(&String, &Vec<Name>)| {
+        !is_selected(name) && aliases.iter().any(|it| is_selected(it))
+    };
+    let targets = aliases
+        .iter()
+        .filter(is_target)
+        .filter_map(|(name, _)| call.state.subjects(name).next().filter(|(it, _)| ***it == **name));
+
+    let versions = selected(call).chain(targets).flat_map(|(name, versions)| {
         let is_shown = move |version: &&Version| with_deleted || !version.is_deleted;
         let first = if only_latest { versions.iter().rposition(|it| is_shown(&it)).unwrap_or(0) } else { 0 };
-        versions[first..].iter().filter(is_shown).map(|version| VersionJson::new(name, version))
+        versions[first..].iter().filter(is_shown).map(|version| (name.clone(), version.clone()))
     });
-    Ok(Response::json(&call.request.page(versions)?))
+    let has_rule = |version: &Version| {
+        version.schema.content.rule_set.as_ref().is_some_and(|it| it.has_type(&rule_type))
+    };
+    let versions =
+        call.request.page(versions.filter(|(_, version)| rule_type.is_empty() || has_rule(version)))?;
+
+    let (first, rest) = Listing::new(versions, aliases).next_chunk();
+    Ok(Response { rest: rest.map(Box::new), ..Response::new(StatusCode::OK, first) })
+}
+
+/// The readable aliases of each readable subject, if the request asks for them.
+fn aliases(call: &Call<'_>) -> BTreeMap<String, Vec<Name>> {
+    let mut aliases = BTreeMap::<_, Vec<_>>::new();
+    for (alias, target) in call.request.flag("aliases").then(|| call.state.aliases()).into_iter().flatten() {
+        if call.may(Operation::Read, alias) && call.may(Operation::Read, &target) {
+            aliases.entry(target).or_default().push(alias.clone());
+        }
+    }
+    aliases
 }
 
 pub(super) fn versions(call: &mut Call<'_>) -> Result<Response> {
@@ -62,8 +96,10 @@ pub(super) fn versions(call: &mut Call<'_>) -> Result<Response> {
 
 fn in_path<'a>(call: &Call<'a>, with_deleted: bool) -> Result<(String, &'a Version)> {
     let name = call.subject(Operation::Read)?;
-    let version = call.version(&name, call.request.selector()?, with_deleted)?;
-    Ok((name, version))
+    let selector = call.request.selector()?;
+    let find = |name: String| call.version(&name, selector, with_deleted).map(|version| (name, version));
+    find(name.clone())
+        .or_else(|miss| call.namesakes(&name).into_iter().find_map(|other| find(other).ok()).ok_or(miss))
 }
 
 pub(super) fn version(call: &mut Call<'_>) -> Result<Response> {
@@ -105,5 +141,7 @@ pub(super) fn contexts(call: &mut Call<'_>) -> Result<Response> {
     };
     let others =
         call.state.contexts().map(|name| &**name).filter(|name| *name != DEFAULT_CONTEXT).filter(is_visible);
-    Ok(Response::json(&call.request.page([DEFAULT_CONTEXT].into_iter().chain(others))?))
+    let prefix = call.request.text("contextPrefix");
+    let all = [DEFAULT_CONTEXT].into_iter().chain(others);
+    Ok(Response::json(&call.request.page(all.filter(|name| name.starts_with(&*prefix)))?))
 }

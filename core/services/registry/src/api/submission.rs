@@ -1,17 +1,17 @@
-//! A schema in a request, and the search for it among the stored ones.
+//! A schema in a request.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::cell::OnceCell;
 
+use klamm_schema::json::coerced;
 use klamm_schema::{Definition, Format, SchemaError, limits};
 use serde::Deserialize;
 
 use super::call::Call;
 use crate::error::{Code, Result};
-use crate::model::contract::{Layer, Metadata, RuleSet, or_default};
+use crate::model::contract::{Layer, Metadata, RuleSet, VERSION_PROPERTY, or_default};
 use crate::model::parser::Prints;
-use crate::model::schema::{Content, Guid, Reference, Schema, Version};
-use crate::model::settings::{Config, Mode};
+use crate::model::schema::{Content, Guid, MessageIndexes, Reference};
+use crate::model::settings::Config;
 use crate::model::subject;
 use crate::permissions::Operation;
 
@@ -26,9 +26,12 @@ struct Body {
     references: Vec<Reference>,
     metadata: Option<Box<Metadata>>,
     rule_set: Option<Box<RuleSet>>,
+    #[serde(default, deserialize_with = "coerced")]
     id: Option<i32>,
+    #[serde(default, deserialize_with = "coerced")]
     version: Option<i32>,
     guid: Option<String>,
+    message_indexes: Option<MessageIndexes>,
 }
 
 pub(super) struct Submission {
@@ -42,10 +45,17 @@ pub(super) struct Submission {
     /// The guid that an imported schema had, which depends on how its registry has printed it.
     pub(super) guid: Option<Guid>,
     /// The text as it was sent.
-    original: Box<str>,
+    pub(super) original: Box<str>,
+    /// Those of an imported schema.
+    pub(super) message_indexes: MessageIndexes,
+    /// Whether the schema is to become the latest version, also if an earlier one has it.
+    pub(super) wants_latest: bool,
+    /// The [`VERSION_PROPERTY`] of the request, unless it stands for the next version.
+    pub(super) version_property: Option<String>,
+    pub(super) prints: OnceCell<Prints>,
     /// Whether the request has neither metadata nor rules.
     pub(super) is_bare: bool,
-    normalizes: bool,
+    pub(super) normalizes: bool,
 }
 
 impl Submission {
@@ -76,7 +86,16 @@ impl Submission {
             content.references.sort();
         }
         let id = body.id.filter(|id| *id >= 0);
-        if id.is_some() && call.state.mode(&subject) == Mode::Import {
+        let property =
+            body.metadata.as_ref().and_then(|metadata| metadata.properties.get(VERSION_PROPERTY)).cloned();
+        if id.is_some() && call.state.mode(&subject).is_import() {
+            // An exported text stays as it is: its guid and its message indexes depend on it.
+            if (body.guid.is_some() || body.message_indexes.is_some())
+                && !normalizes
+                && original.contains(['{', '"'])
+            {
+                content.text.clone_from(&original);
+            }
             // An imported schema is complete: it inherits nothing.
             (content.metadata, content.rule_set) = (body.metadata, body.rule_set);
         } else {
@@ -95,86 +114,40 @@ impl Submission {
         }
         let version = body.version.filter(|number| *number > 0);
         let guid = body.guid.as_deref().and_then(Guid::parse);
-        Ok(Self { subject, settings, definition, content, id, version, guid, original, is_bare, normalizes })
+        Ok(Self {
+            subject,
+            settings,
+            definition,
+            content,
+            id,
+            version,
+            guid,
+            original,
+            is_bare,
+            normalizes,
+            message_indexes: body.message_indexes.unwrap_or(MessageIndexes::Imported),
+            wants_latest: body.version == Some(-1) || property.as_deref() == Some("0"),
+            version_property: property.filter(|number| number != "0"),
+            prints: OnceCell::new(),
+        })
     }
 
-    /// Whether a stored schema has the metadata and rules of this one. A bare request also matches a schema that has none.
-    pub(super) fn has_contract_of(&self, stored: &Content) -> bool {
-        (stored.metadata == self.content.metadata && stored.rule_set == self.content.rule_set)
-            || (self.is_bare && stored.metadata.is_none() && stored.rule_set.is_none())
+    /// Applies the rules for a new schema.
+    pub(super) fn validate(&self, call: &Call<'_>) -> Result<()> {
+        Ok(self.definition.validate(self.settings.validation(call.config))?)
     }
 
-    /// The latest version of the subject that `accepts` and has this text and these references. If no text is equal, the
-    /// versions are compared parsed, because another registry may have printed them.
-    pub(super) fn find<'a>(
-        &self,
-        call: &mut Call<'a>,
-        accepts: impl Fn(&Version) -> bool,
-    ) -> Option<&'a Version> {
-        let references: BTreeSet<&Reference> = self.content.references.iter().collect();
-        let mut candidates = call.state.versions(&self.subject).iter().rev().filter(|version| {
-            let stored = &version.schema.content;
-            let has_references = stored.references == self.content.references
-                || (self.normalizes && stored.references.iter().collect::<BTreeSet<_>>() == references);
-            stored.format == self.content.format && has_references && accepts(version)
-        });
-        if let Some(equal) =
-            candidates.clone().find(|version| version.schema.content.text == self.content.text)
+    /// Writes the number of the new version into the metadata, if the request or the previous version asks for that.
+    pub(super) fn set_number(&mut self, number: i32) {
+        if self.version_property.is_none()
+            && (self.wants_latest || self.content.property(VERSION_PROPERTY).is_some())
         {
-            return Some(equal);
+            self.content
+                .metadata
+                .get_or_insert_default()
+                .properties
+                .insert(VERSION_PROPERTY.into(), number.to_string());
         }
-        let mut own = None;
-        candidates.find(|version| self.equals_parsed(call, &self.subject, version, &mut own))
-    }
-
-    /// Whether a stored version is this schema, however it is printed.
-    pub(super) fn is_stored_as(&self, call: &mut Call<'_>, name: &str, version: &Version) -> bool {
-        let stored = &version.schema.content;
-        (stored.format, &stored.references) == (self.content.format, &self.content.references)
-            && (&stored.metadata, &stored.rule_set) == (&self.content.metadata, &self.content.rule_set)
-            && (stored.text == self.content.text || self.equals_parsed(call, name, version, &mut None))
-    }
-
-    fn equals_parsed(
-        &self,
-        call: &mut Call<'_>,
-        name: &str,
-        version: &Version,
-        own: &mut Option<Prints>,
-    ) -> bool {
-        let Some(stored) = call.parser.prints(call.state, name, version) else { return false };
-        let own = own.get_or_insert_with(|| Prints::of(&self.definition));
-        // The order of Protobuf fields is kept by every registry.
-        let may_be_sorted = version.schema.is_foreign() && self.content.format != Format::Protobuf;
-        stored.plain == own.plain
-            || ((self.normalizes || may_be_sorted) && stored.normalized == own.normalized)
-    }
-
-    /// This schema, if any subject of the context has it, even in a soft-deleted version.
-    pub(super) fn find_in_context(&self, call: &mut Call<'_>) -> Option<Arc<Schema>> {
-        let (state, context) = (call.state, subject::context_of(&self.subject));
-        let equal = |content: &Content, must_be_foreign: bool| {
-            let mut schemas = state.with_guid(context, content.digest()).map(|(_, version)| &version.schema);
-            schemas
-                .find(|schema| schema.content == *content && (schema.is_foreign() || !must_be_foreign))
-                .cloned()
-        };
-        let in_subject = |call: &mut Call<'_>| {
-            let has_contract =
-                |it: &Content| it.metadata == self.content.metadata && it.rule_set == self.content.rule_set;
-            self.find(call, |version| has_contract(&version.schema.content))
-                .map(|version| version.schema.clone())
-        };
-        equal(&self.content, false)
-            .or_else(|| in_subject(call))
-            .or_else(|| equal(&self.with_sorted_keys()?, true))
-    }
-
-    /// The schema as Karapace stores it.
-    fn with_sorted_keys(&self) -> Option<Content> {
-        let mut json: serde_json::Value = serde_json::from_str(&self.original).ok()?;
-        json.sort_all_objects();
-        Some(Content { text: json.to_string().into(), ..self.content.clone() })
     }
 }
 

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use klamm_schema::json::coerced;
 use md5::{Digest, Md5};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::error::{Code, Result};
@@ -13,6 +15,15 @@ pub(crate) fn or_default<'de, D: Deserializer<'de>, T: Default + Deserialize<'de
 ) -> std::result::Result<T, D::Error> {
     Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
+
+fn coerced_or_default<'de, D: Deserializer<'de>, T: Default + DeserializeOwned>(
+    deserializer: D,
+) -> std::result::Result<T, D::Error> {
+    coerced(deserializer).map(Option::unwrap_or_default)
+}
+
+/// The metadata property that holds the number of its version.
+pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 
 /// A value that settings can give defaults and overrides for.
 pub(crate) trait Layer: Clone + Default + PartialEq {
@@ -32,7 +43,7 @@ pub(crate) trait Layer: Clone + Default + PartialEq {
 pub(crate) struct Metadata {
     #[serde(deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
     tags: BTreeMap<String, BTreeSet<String>>,
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(deserialize_with = "coerced_or_default", skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) properties: BTreeMap<String, String>,
     #[serde(deserialize_with = "or_default", skip_serializing_if = "BTreeSet::is_empty")]
     sensitive: BTreeSet<String>,
@@ -74,7 +85,7 @@ struct Rule {
     executor: Option<String>,
     #[serde(deserialize_with = "or_default", skip_serializing_if = "BTreeSet::is_empty")]
     tags: BTreeSet<String>,
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(deserialize_with = "coerced_or_default", skip_serializing_if = "BTreeMap::is_empty")]
     params: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     expr: Option<String>,
@@ -82,7 +93,7 @@ struct Rule {
     on_success: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     on_failure: Option<String>,
-    #[serde(deserialize_with = "or_default")]
+    #[serde(deserialize_with = "coerced_or_default")]
     disabled: bool,
 }
 
@@ -125,9 +136,16 @@ pub(crate) struct RuleSet {
 }
 
 impl RuleSet {
+    fn rules(&self) -> impl Iterator<Item = &Rule> {
+        self.migration_rules.iter().chain(&self.domain_rules).chain(&self.encoding_rules)
+    }
+
+    pub(crate) fn has_type(&self, name: &str) -> bool {
+        self.rules().any(|rule| rule.executor.as_deref() == Some(name))
+    }
+
     pub(crate) fn hash(&self, md5: &mut Md5) {
-        let rules = self.migration_rules.iter().chain(&self.domain_rules).chain(&self.encoding_rules);
-        rules.for_each(|rule| rule.hash(md5));
+        self.rules().for_each(|rule| rule.hash(md5));
         self.enable_at.iter().for_each(|text| md5.update(text));
     }
 

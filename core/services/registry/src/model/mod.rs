@@ -7,3 +7,4 @@ pub(crate) mod schema;
 pub(crate) mod settings;
 pub(crate) mod state;
 pub(crate) mod subject;
+mod vocabulary;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use klamm_schema::{Definition, SchemaError, SchemaErrorKind, limits};
 
 use super::record::Record;
-use super::schema::{Content, Guid, Reference, Version};
+use super::schema::{Content, Guid, MessageIndexes, Reference, Version};
 use super::state::State;
 use super::subject;
 
@@ -14,19 +14,30 @@ const GENERATION_BYTES: usize = 256 << 10;
 /// What an entry counts in addition to its text.
 const ENTRY_BYTES: usize = 200;
 
+/// The remembered comparisons. When there are more, all are forgotten.
+const COMPARISONS: usize = 50_000;
+
 /// Identifies a stored schema: its context, its id, and its digest, because another registry may have issued an id twice.
 type Key = (String, i32, Guid);
 
-/// The digests of a stored schema as this registry prints it.
+/// The digests of a schema's [`klamm_schema::Meaning`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prints {
-    pub(crate) plain: Guid,
+    pub(crate) resolved: Guid,
     pub(crate) normalized: Guid,
+    pub(crate) indexes: Guid,
+    pub(crate) declares_map_entries: bool,
 }
 
 impl Prints {
     pub(crate) fn of(definition: &Definition) -> Self {
-        Self { plain: Guid::of(&definition.text()), normalized: Guid::of(&definition.normalized()) }
+        let meaning = definition.meaning();
+        Self {
+            resolved: Guid::of(&meaning.resolved),
+            normalized: Guid::of(&meaning.normalized),
+            indexes: Guid::of(&meaning.indexes),
+            declares_map_entries: meaning.declares_map_entries,
+        }
     }
 }
 
@@ -37,7 +48,11 @@ pub(crate) struct Parser {
     old: BTreeMap<Key, Definition>,
     young_bytes: usize,
     /// Kept beyond the cache, so that a lookup does not parse all versions of its subject again.
-    prints: BTreeMap<Key, Prints>,
+    prints: BTreeMap<Key, Option<Prints>>,
+    /// The entries of `prints` without a value. A later record may bring the reference that they lack.
+    unparsable: Vec<Key>,
+    /// The comparisons that have found no problem, so that a request can continue where it was interrupted.
+    compatible: BTreeSet<Guid>,
 }
 
 fn key(name: &str, version: &Version) -> Key {
@@ -63,6 +78,7 @@ fn target<'a>(
 impl Parser {
     /// Forgets everything if the record removes a version, because a reference to its number may later name another schema.
     pub(crate) fn observe(&mut self, record: &Record) {
+        self.unparsable.drain(..).for_each(|key| _ = self.prints.remove(&key));
         if matches!(record, Record::Schema(_, _, None) | Record::ClearSubject(_)) {
             *self = Self::default();
         }
@@ -89,17 +105,35 @@ impl Parser {
             return Ok(definition);
         }
         let definition = self.parse(state, name, &version.schema.content)?;
+        let definition = with_indexes_of(version, definition);
         self.keep(name, version, &definition);
         Ok(definition)
     }
 
     pub(crate) fn prints(&mut self, state: &State, name: &str, version: &Version) -> Option<Prints> {
         if let Some(prints) = self.prints.get(&key(name, version)) {
-            return Some(*prints);
+            return *prints;
         }
-        let prints = Prints::of(&self.stored(state, name, version).ok()?);
+
+        let prints = self.stored(state, name, version).ok().as_ref().map(Prints::of);
         self.prints.insert(key(name, version), prints);
-        Some(prints)
+        self.unparsable.extend(prints.is_none().then(|| key(name, version)));
+        prints
+    }
+
+    pub(crate) fn has_prints(&self, name: &str, version: &Version) -> bool {
+        self.prints.contains_key(&key(name, version))
+    }
+
+    pub(crate) fn is_compatible(&self, comparison: Guid) -> bool {
+        self.compatible.contains(&comparison)
+    }
+
+    pub(crate) fn note_compatible(&mut self, comparison: Guid) {
+        if self.compatible.len() >= COMPARISONS {
+            self.compatible.clear();
+        }
+        self.compatible.insert(comparison);
     }
 
     /// All schemas that `content` refers to, directly or not. Each is parsed once, and without recursion.
@@ -120,6 +154,7 @@ impl Parser {
                     let message = format!("version {} of '{name}' cannot be parsed: {error}", version.number);
                     SchemaError::new(error.kind, message)
                 })?;
+                let definition = with_indexes_of(version, definition);
                 self.keep(name, version, &definition);
                 parsed.insert(key(name, version), definition);
             } else if !entered.insert(key(name, version)) {
@@ -155,6 +190,13 @@ impl Parser {
         }
         self.young_bytes += version.schema.content.text.len() + ENTRY_BYTES;
         self.young.insert(key(name, version), definition.clone());
+    }
+}
+
+fn with_indexes_of(version: &Version, definition: Definition) -> Definition {
+    match version.schema.message_indexes {
+        MessageIndexes::Compiled => definition.with_compiled_indexes(),
+        MessageIndexes::Declared | MessageIndexes::Imported => definition,
     }
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::contract::{Metadata, RuleSet, or_default};
-use super::schema::{Content, Guid, Reference, Schema, Version, VersionJson};
+use super::schema::{Content, Guid, MessageIndexes, Reference, Schema, Version, VersionJson};
 use super::settings::{Config, Mode};
 use super::subject::{self, Name};
 
@@ -30,6 +30,14 @@ pub(crate) enum Record {
     Context(Name, bool),
     /// The highest id that a context has issued. It outlives the compaction of the schema that had it.
     LastId(Name, i32),
+}
+
+/// The facts about a record besides its key and value.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Origin {
+    pub(crate) timestamp_ms: i64,
+    /// Only Klamm's registry writes in transactions.
+    pub(crate) is_transactional: bool,
 }
 
 /// Why a record is skipped.
@@ -79,6 +87,7 @@ struct SchemaValue {
     rule_set: Option<Box<RuleSet>>,
     schema: Box<str>,
     deleted: Option<bool>,
+    message_indexes: Option<MessageIndexes>,
 }
 
 #[derive(Deserialize)]
@@ -110,7 +119,11 @@ pub(crate) fn to_json(value: &impl Serialize) -> Vec<u8> {
 
 impl Record {
     /// `None` for a record that does not concern this registry.
-    pub(crate) fn decode(key: &[u8], value: Option<&[u8]>) -> Result<Option<Self>, Unreadable> {
+    pub(crate) fn decode(
+        key: &[u8],
+        value: Option<&[u8]>,
+        origin: Origin,
+    ) -> Result<Option<Self>, Unreadable> {
         let key: Key<'_> = serde_json::from_slice(key)?;
         let value = value.filter(|value| !value.is_empty() && *value != b"null");
         let name: Name = key.subject.flatten().as_deref().unwrap_or_default().into();
@@ -122,7 +135,7 @@ impl Record {
                         id: None,
                     });
                 };
-                let version = value.map(|value| decode_version(&name, number, value)).transpose()?;
+                let version = value.map(|value| decode_version(&name, number, value, origin)).transpose()?;
                 Self::Schema(name, number, version)
             }
             ("CONFIG", _) => Self::Config(name, value.map(serde_json::from_slice).transpose()?),
@@ -172,7 +185,9 @@ impl Record {
             Self::Schema(name, _, version) => {
                 let version = version.as_ref()?;
                 let mut json = VersionJson::new(name, version);
-                (json.guid, json.deleted) = (version.schema.recorded_guid, Some(version.is_deleted));
+                (json.guid, json.ts) = (version.schema.recorded_guid, None);
+                json.message_indexes =
+                    version.schema.content.may_have_maps().then_some(version.schema.message_indexes);
                 to_json(&json)
             }
             Self::Config(subject, config) => to_json(&Scoped { subject, value: config.as_ref()? }),
@@ -186,7 +201,7 @@ impl Record {
     }
 }
 
-fn decode_version(name: &str, number: i32, bytes: &[u8]) -> Result<Version, Unreadable> {
+fn decode_version(name: &str, number: i32, bytes: &[u8], origin: Origin) -> Result<Version, Unreadable> {
     let unreadable = |reason| {
         let id = serde_json::from_slice::<IdValue>(bytes).ok();
         Unreadable { reason, id: id.map(|value| (subject::context_of(name).into(), value.id)) }
@@ -201,5 +216,15 @@ fn decode_version(name: &str, number: i32, bytes: &[u8]) -> Result<Version, Unre
     let SchemaValue { id, references, metadata, rule_set, schema: text, .. } = value;
     let mut schema = Schema::new(id, Content { format, text, references, metadata, rule_set });
     schema.recorded_guid = value.guid.as_deref().and_then(Guid::parse);
-    Ok(Version { number, is_deleted: value.deleted.unwrap_or(false), schema: Arc::new(schema) })
+    if schema.content.may_have_maps() {
+        let is_own = origin.is_transactional && schema.recorded_guid.is_some();
+        let implied = if is_own { MessageIndexes::Compiled } else { MessageIndexes::Imported };
+        schema.message_indexes = value.message_indexes.unwrap_or(implied);
+    }
+    Ok(Version {
+        number,
+        timestamp_ms: Some(origin.timestamp_ms),
+        is_deleted: value.deleted.unwrap_or(false),
+        schema: Arc::new(schema),
+    })
 }

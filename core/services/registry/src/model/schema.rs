@@ -7,7 +7,8 @@ use klamm_schema::Format;
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::contract::{Metadata, RuleSet};
+use super::contract::{Metadata, RuleSet, VERSION_PROPERTY};
+use super::subject::Name;
 
 /// An MD5 digest, printed as a UUID without version bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +49,7 @@ pub(crate) struct Reference {
     pub(crate) name: String,
     /// As the client wrote it: without a context, it is in that of the referring schema.
     pub(crate) subject: String,
+    #[serde(deserialize_with = "klamm_schema::json::coerced")]
     pub(crate) version: i32,
 }
 
@@ -81,9 +83,32 @@ impl Content {
         Guid(md5.finalize().into())
     }
 
+    /// Whether message indexes can depend on how they are counted.
+    pub(crate) fn may_have_maps(&self) -> bool {
+        self.format == Format::Protobuf && (self.text.contains("map<") || self.text.contains("map_entry"))
+    }
+
+    pub(crate) fn metadata_without_version(&self) -> Metadata {
+        let mut metadata = self.metadata.as_deref().cloned().unwrap_or_default();
+        metadata.properties.remove(VERSION_PROPERTY);
+        metadata
+    }
+
     pub(crate) fn property(&self, name: &str) -> Option<&str> {
         self.metadata.as_ref()?.properties.get(name).map(String::as_str)
     }
+}
+
+/// How the records of a Protobuf schema with maps name their message (decision 0044).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub(crate) enum MessageIndexes {
+    /// They count the messages that the text declares.
+    Declared,
+    /// The same in a text of another registry, whose normalization may have removed declared entry types.
+    Imported,
+    /// They also count the entry type of each `map` field.
+    Compiled,
 }
 
 /// A schema with its id. The versions that have it share one value.
@@ -94,21 +119,17 @@ pub(crate) struct Schema {
     pub(crate) digest: Guid,
     /// The guid in its record. Records of Karapace, and of Confluent's registry before 8.0, have none.
     pub(crate) recorded_guid: Option<Guid>,
+    pub(crate) message_indexes: MessageIndexes,
 }
 
 impl Schema {
     pub(crate) fn new(id: i32, content: Content) -> Self {
         let digest = content.digest();
-        Self { id, content, digest, recorded_guid: Some(digest) }
+        Self { id, content, digest, recorded_guid: Some(digest), message_indexes: MessageIndexes::Declared }
     }
 
     pub(crate) fn guid(&self) -> Guid {
         self.recorded_guid.unwrap_or(self.digest)
-    }
-
-    /// Whether another registry has printed the text, and may have reordered it.
-    pub(crate) fn is_foreign(&self) -> bool {
-        self.recorded_guid.is_none()
     }
 }
 
@@ -117,6 +138,8 @@ pub(crate) struct Version {
     pub(crate) number: i32,
     pub(crate) is_deleted: bool,
     pub(crate) schema: Arc<Schema>,
+    /// That of its record, once that has been read.
+    pub(crate) timestamp_ms: Option<i64>,
 }
 
 /// A version in JSON, for responses and for the topic.
@@ -144,6 +167,12 @@ pub(crate) struct VersionJson<'a> {
     pub(crate) deleted: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) max_id: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) ts: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) message_indexes: Option<MessageIndexes>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub(crate) aliases: &'a [Name],
 }
 
 impl<'a> VersionJson<'a> {
@@ -159,8 +188,12 @@ impl<'a> VersionJson<'a> {
             metadata: content.metadata.as_deref(),
             rule_set: content.rule_set.as_deref(),
             schema: &content.text,
-            deleted: version.is_deleted.then_some(true),
+            deleted: Some(version.is_deleted),
             max_id: None,
+            ts: version.timestamp_ms,
+            message_indexes: Some(version.schema.message_indexes)
+                .filter(|it| *it == MessageIndexes::Compiled),
+            aliases: &[],
         }
     }
 }

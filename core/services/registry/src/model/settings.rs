@@ -1,11 +1,12 @@
 //! Compatibility levels, modes, and the other settings of subjects and contexts.
 
-use klamm_schema::Policy;
+use klamm_schema::{Policy, Validation};
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Serialize};
 
 use super::contract::{Metadata, RuleSet};
+use crate::config::RegistryConfig;
 
 /// The variant with this name, in any case.
 pub(crate) fn variant<T: for<'de> Deserialize<'de>>(name: &str) -> Option<T> {
@@ -78,6 +79,14 @@ pub(crate) enum Mode {
     /// Read-only, whatever the modes of narrower scopes are.
     ReadonlyOverride,
     Import,
+    /// Another registry assigns the ids, so a registration is an import.
+    Forward,
+}
+
+impl Mode {
+    pub(crate) fn is_import(self) -> bool {
+        matches!(self, Self::Import | Self::Forward)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,6 +118,7 @@ config! {
     alias: String,
     normalize: bool,
     validate_fields: bool,
+    validate_new_schemas: bool,
     validate_rules: bool,
     compatibility_level: CompatibilityLevel,
     compatibility_policy: CompatibilityPolicy,
@@ -120,10 +130,20 @@ config! {
 }
 
 impl Config {
-    pub(crate) fn policy(&self) -> Policy {
+    pub(crate) fn validation(&self, server: &RegistryConfig) -> Validation {
+        match self.validate_new_schemas.unwrap_or(server.validates_new_schemas) {
+            false => Validation::Usable,
+            true if server.is_strict => Validation::Strict,
+            true if server.validates_defaults => Validation::Defaults,
+            true => Validation::Names,
+        }
+    }
+
+    pub(crate) fn policy(&self, server: &RegistryConfig) -> Policy {
         match self.compatibility_policy {
             Some(CompatibilityPolicy::Lenient) => Policy::Lenient,
-            _ => Policy::Strict,
+            _ if server.is_strict => Policy::Strict,
+            _ => Policy::Standard,
         }
     }
 }

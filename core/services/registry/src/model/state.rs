@@ -7,6 +7,7 @@ use super::record::Record;
 use super::schema::{Guid, Version};
 use super::settings::{Config, Mode};
 use super::subject::{self, GLOBAL_SCOPE, Name};
+use super::vocabulary;
 
 /// A subject and a version number.
 type Place = (Name, i32);
@@ -20,6 +21,8 @@ struct Context {
     ids: BTreeMap<i32, Vec<Place>>,
     /// Each schema under its digest, and under its recorded guid.
     guids: BTreeSet<(Guid, i32)>,
+    /// Each schema under its [`vocabulary::hash`].
+    vocabularies: BTreeSet<(u64, i32)>,
     /// The highest id that was ever seen.
     last_id: i32,
     /// The value of the context's [`Record::LastId`].
@@ -138,6 +141,30 @@ impl State {
         entries.filter(move |(_, version)| version.schema.digest == guid || version.schema.guid() == guid)
     }
 
+    /// One version for each id whose schema may be another spelling of `text`.
+    pub(crate) fn similar_to<'a>(
+        &'a self,
+        context: &'a str,
+        text: &str,
+    ) -> impl Iterator<Item = Entry<'a>> + use<'a> {
+        let hash = vocabulary::hash(text);
+        let ids =
+            self.contexts.get(context).map(|it| it.vocabularies.range((hash, i32::MIN)..=(hash, i32::MAX)));
+        ids.into_iter().flatten().filter_map(move |(_, id)| self.with_id(context, *id).next())
+    }
+
+    /// Each subject that is an alias, with the subject that it stands for.
+    pub(crate) fn aliases(&self) -> impl Iterator<Item = (&Name, String)> {
+        self.configs.iter().filter_map(|(name, config)| {
+            let target = config.alias.as_deref().filter(|target| !target.is_empty())?;
+            Some((name, subject::qualify(subject::context_of(name), target)))
+        })
+    }
+
+    pub(crate) fn scopes_with_mode(&self) -> impl Iterator<Item = &Name> {
+        self.modes.keys()
+    }
+
     pub(crate) fn referrers<'a>(
         &'a self,
         subject: &str,
@@ -223,6 +250,7 @@ impl State {
         }
         self.reserve_id(context, id);
         let context = self.context_mut(context);
+        context.vocabularies.insert((vocabulary::hash(&version.schema.content.text), id));
         context.guids.extend([(version.schema.digest, id), (version.schema.guid(), id)]);
         context.ids.entry(id).or_insert_with(|| Vec::with_capacity(1)).push(place);
         let versions = self.subjects.entry(name.clone()).or_insert_with(|| Vec::with_capacity(1));
@@ -246,6 +274,7 @@ impl State {
         places.retain(|other| *other != place);
         if places.is_empty() {
             context.ids.remove(&schema.id);
+            context.vocabularies.remove(&(vocabulary::hash(&schema.content.text), schema.id));
             context.guids.remove(&(schema.digest, schema.id));
             context.guids.remove(&(schema.guid(), schema.id));
         }

@@ -12,7 +12,7 @@ use super::{setup, writer};
 use crate::config::RegistryConfig;
 use crate::flaw::RegistryFlaw;
 use crate::model::parser::Parser;
-use crate::model::record::Record;
+use crate::model::record::{Origin, Record};
 use crate::model::state::State;
 
 #[derive(Clone, Debug, Default)]
@@ -34,7 +34,9 @@ impl Log {
         }
 
         let access = setup::access(cx, config);
-        let mut topic = StateTopic::open(cx, &access, config.topic.clone());
+        let mut topic = StateTopic::open_with(cx, &access, config.topic.clone(), |reader| {
+            reader.marks_transactions = true
+        });
         topic.enable_writes(writer::config(cx, config));
         if RegistryFlaw::IdFromStaleRead.is_on(config.flaw) {
             topic.inject(Some(StateFlaw::ReadBackSkipped));
@@ -101,7 +103,9 @@ impl Log {
     fn apply(&mut self, cx: &mut Cx<'_, ()>, read: &ConsumerRecord) {
         self.last_offset = Some(read.offset);
         let key = read.key.as_deref().unwrap_or_default();
-        match Record::decode(key, read.value.as_deref()) {
+        let origin =
+            Origin { timestamp_ms: read.timestamp_ms, is_transactional: read.is_marked_transactional() };
+        match Record::decode(key, read.value.as_deref(), origin) {
             Ok(Some(record)) => {
                 let own = record.key();
                 if own != key {

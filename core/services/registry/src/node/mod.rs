@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use klamm_service::{
-    Collected, Collector, Cx, ExchangeId, Halt, HttpInput, Input, Metrics, RequestHead, Service, Timestamp,
-    earliest,
+    Collected, Collector, Cx, ExchangeId, Halt, HttpEffect, HttpInput, Input, Metrics, RequestHead, Service,
+    Timestamp, earliest,
 };
 
-use crate::api::{self, Access, Response};
+use crate::api::{self, Access, Listing, Response};
 use crate::config::RegistryConfig;
 use instance::Instance;
 use pending::Pending;
@@ -33,6 +33,8 @@ pub struct Registry {
     collector: Collector,
     /// In the order of their arrival.
     pending: BTreeMap<ExchangeId, Pending>,
+    /// The responses that wait until their client has taken a chunk.
+    listings: BTreeMap<ExchangeId, Listing>,
     /// No request has a deadline before.
     wake_at: Option<Timestamp>,
     halt_at: Option<Timestamp>,
@@ -45,10 +47,27 @@ impl Registry {
     /// If the host has no default cluster.
     pub fn new(cx: &mut Cx<'_, ()>, config: RegistryConfig) -> Self {
         let (instance, collector) = (Instance::new(cx, config), Collector::new(BODY_BYTES_MAX));
-        Self { instance, collector, pending: BTreeMap::new(), wake_at: None, halt_at: None }
+        Self {
+            instance,
+            collector,
+            pending: BTreeMap::new(),
+            listings: BTreeMap::new(),
+            wake_at: None,
+            halt_at: None,
+        }
     }
 
     fn on_http(&mut self, cx: &mut Cx<'_, ()>, id: ExchangeId, part: HttpInput) {
+        if let Some(listing) = self.listings.remove(&id).filter(|_| part == HttpInput::Writable) {
+            let (chunk, rest) = listing.next_chunk();
+            cx.http(id, HttpEffect::Data(chunk));
+            match rest {
+                Some(rest) => _ = self.listings.insert(id, rest),
+                None => cx.http(id, HttpEffect::End),
+            }
+            return;
+        }
+
         match self.collector.collect(cx, id, part) {
             Some(Collected::Request(head, body)) => self.on_request(cx, id, head, body),
             Some(Collected::Response(head, body)) => {
@@ -113,6 +132,7 @@ impl Registry {
         }
         match response {
             Some(response) => {
+                self.listings.extend(response.rest.clone().map(|rest| (id, *rest)));
                 pending.respond(cx, id, &self.instance, response);
                 self.pending.remove(&id);
             }

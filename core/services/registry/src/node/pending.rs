@@ -15,6 +15,7 @@ use super::writer::Written;
 use crate::api::{Access, Endpoint, Request, Response};
 use crate::error::{ApiError, Code};
 use crate::flaw::RegistryFlaw;
+use crate::model::record::Record;
 
 const FORWARD_RETRY_MS: i64 = 100;
 /// An upper bound for what a batch adds to the key and value of its only record.
@@ -49,6 +50,8 @@ pub(super) struct Pending {
     deadline: Timestamp,
     /// Why the last attempt has failed.
     failure: Option<ApiError>,
+    /// When a handler that was interrupted continues.
+    resume_at: Option<Timestamp>,
 }
 
 impl Pending {
@@ -69,7 +72,7 @@ impl Pending {
         let ticket = if flaw.is_on(instance.config.flaw) { Ticket::default() } else { ticket };
         let stage = Stage::CatchingUp(ticket, (!endpoint.access.is_write()).then_some(stale_at));
         let deadline = now.after_ms(instance.config.request_timeout_ms.into());
-        Self { endpoint, request, stage, deadline, failure: None }
+        Self { endpoint, request, stage, deadline, failure: None, resume_at: None }
     }
 
     pub(super) fn respond(
@@ -98,6 +101,9 @@ impl Pending {
 
     /// When [`Pending::advance`] has something to do without another input.
     pub(super) fn next_deadline(&self, now: Timestamp) -> Timestamp {
+        if let Some(at) = self.resume_at.filter(|at| *at > now) {
+            return at;
+        }
         match self.stage {
             Stage::CatchingUp(_, Some(at)) | Stage::Queued(at) if at > now => at.min(self.deadline),
             _ => self.deadline,
@@ -110,11 +116,13 @@ impl Pending {
         match &self.stage {
             Stage::Answered(ticket, response) if instance.log.has_reached(ticket) => Some(response.clone()),
             _ if self.deadline <= now => Some(self.timed_out(instance).into()),
+            _ if self.resume_at.is_some_and(|at| at > now) => None,
             Stage::CatchingUp(ticket, _) if instance.log.has_reached(ticket) => self.decide(cx, instance),
             Stage::CatchingUp(ticket, Some(at)) if *at <= now && instance.log.is_loaded() => {
-                self.stage = Stage::CatchingUp(ticket.clone(), None);
+                let ticket = ticket.clone();
+                let (response, _) = self.execute(now, instance)?;
                 // That something does not exist is only said on a complete state.
-                let (response, _) = instance.execute(self.endpoint, &self.request, false);
+                self.stage = Stage::CatchingUp(ticket, None);
                 let warning = HeaderValue::from_static("110 - \"Response is Stale\"");
                 response.head.status.is_success().then(|| response.header(WARNING, warning))
             }
@@ -188,6 +196,8 @@ impl Pending {
             None => error,
         };
         match (&self.stage, self.failure.clone()) {
+            (_, None) if self.resume_at.is_some() => Code::Timeout
+                .because("Timed out comparing the versions. A repeated request continues the comparison."),
             (Stage::CatchingUp(..), _) => {
                 Code::Timeout.because("Timed out reading the schemas topic from Kafka.")
             }
@@ -205,6 +215,14 @@ impl Pending {
         }
     }
 
+    /// `None` if the handler needs another turn.
+    fn execute(&mut self, now: Timestamp, instance: &mut Instance) -> Option<(Response, Vec<Record>)> {
+        let (response, records) =
+            instance.execute(self.endpoint, &self.request, matches!(self.stage, Stage::Queued(_)));
+        self.resume_at = response.is_unfinished().then(|| now.after_ms(1));
+        self.resume_at.is_none().then_some((response, records))
+    }
+
     fn is_repeatable(&self) -> bool {
         self.endpoint.access == Access::RepeatableWrite
     }
@@ -215,8 +233,7 @@ impl Pending {
 
     /// A request that needs no write is answered by any instance, but the leader confirms that a write conflicts with the state.
     fn decide(&mut self, cx: &mut Cx<'_, ()>, instance: &mut Instance) -> Option<Response> {
-        let (response, records) =
-            instance.execute(self.endpoint, &self.request, matches!(self.stage, Stage::Queued(_)));
+        let (response, records) = self.execute(cx.now.monotonic, instance)?;
         let is_refused = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&response.head.status);
         let needs_writer = self.endpoint.access.is_write() && is_refused && !instance.log.is_writable();
         if records.is_empty() && !needs_writer {

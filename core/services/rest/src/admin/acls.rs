@@ -4,6 +4,7 @@ use klamm_client::admin::{AdminCall, AdminReply};
 use klamm_common::security::acl::{
     Acl, Filter, Operation, PatternFilter, PatternType, Permission, ResourceType,
 };
+use klamm_schema::json::coerced;
 use klamm_wire::Str;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -13,8 +14,10 @@ use crate::error::{Code, Error, Step};
 use crate::request::{Request, encode};
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct NewAcl {
     resource_type: Str,
+    #[serde(deserialize_with = "coerced")]
     resource_name: Str,
     pattern_type: Str,
     principal: Str,
@@ -24,6 +27,7 @@ struct NewAcl {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct NewAcls {
     data: Vec<NewAcl>,
 }

@@ -6,6 +6,7 @@ use klamm_client::admin::{
     AdminCall, AdminReply, ApiError, ConfigChange, ConfigEntry, ConfigResource, ConfigResourceType,
     ConfigSource,
 };
+use klamm_schema::json::coerced;
 use klamm_wire::Str;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -17,19 +18,26 @@ use crate::error::{Code, Error, Step};
 use crate::request::Request;
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct NewValue {
+    #[serde(deserialize_with = "coerced")]
     value: Str,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Changes {
     data: Vec<Change>,
+    #[serde(default, deserialize_with = "coerced")]
     validate_only: Option<bool>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Change {
+    #[serde(deserialize_with = "coerced")]
     name: Str,
+    #[serde(default, deserialize_with = "coerced")]
     value: Option<Str>,
     operation: Option<Operation>,
 }

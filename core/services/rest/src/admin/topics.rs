@@ -6,6 +6,7 @@ use klamm_client::admin::{
     AdminCall, AdminReply, DescribedPartition, DescribedTopic, NewTopic, Reassignment,
 };
 use klamm_common::types::{BrokerId, TopicPartition};
+use klamm_schema::json::coerced;
 use klamm_wire::Str;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -16,29 +17,42 @@ use crate::error::{Code, Step};
 use crate::request::{Request, check_topic};
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Creation {
+    #[serde(deserialize_with = "coerced")]
     topic_name: Str,
+    #[serde(default, deserialize_with = "coerced")]
     partitions_count: Option<i32>,
+    #[serde(default, deserialize_with = "coerced")]
     replication_factor: Option<i16>,
     replicas_assignments: Option<Vec<Assignment>>,
     configs: Option<Vec<Setting>>,
+    #[serde(default, deserialize_with = "coerced")]
     validate_only: Option<bool>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Assignment {
+    #[serde(deserialize_with = "coerced")]
     partition_id: i32,
+    #[serde(deserialize_with = "coerced")]
     broker_ids: Vec<BrokerId>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Setting {
+    #[serde(deserialize_with = "coerced")]
     name: Str,
+    #[serde(default, deserialize_with = "coerced")]
     value: Option<Str>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Growth {
+    #[serde(deserialize_with = "coerced")]
     partitions_count: i32,
 }
 

@@ -166,7 +166,7 @@ pub(super) struct Settings {
 
 impl Settings {
     pub(super) fn parse(request: &Request) -> Result<Self, Error> {
-        let (config, fields) = (&request.config, Fields(request.json()?));
+        let (config, fields) = (&request.config, Fields::new(request.json()?)?);
         if request.parameter("group_name").len() > NAME_BYTES_MAX {
             return Err(Code::CONSUMER_CONFIG
                 .because(format_args!("a group name has at most {NAME_BYTES_MAX} bytes")));
@@ -208,6 +208,26 @@ impl Settings {
 struct Fields(Map<String, Value>);
 
 impl Fields {
+    const NAMES: &[&str] = &[
+        "id",
+        "name",
+        "format",
+        "auto.offset.reset",
+        "auto.commit.enable",
+        "enable.auto.commit",
+        "isolation.level",
+        "fetch.min.bytes",
+        "consumer.request.timeout.ms",
+        "consumer.instance.timeout.ms",
+    ];
+
+    fn new(fields: Map<String, Value>) -> Result<Self, Error> {
+        match fields.keys().find(|name| !Self::NAMES.contains(&name.as_str())) {
+            Some(name) => Err(Error::of_json(&serde::de::Error::unknown_field(name, Self::NAMES))),
+            None => Ok(Self(fields)),
+        }
+    }
+
     fn get<T>(
         &self,
         key: &str,

@@ -7,6 +7,7 @@ use klamm_client::consumer::{
 };
 use klamm_common::types::{Offset, TopicPartition};
 use klamm_java::Regex;
+use klamm_schema::json::coerced;
 use klamm_service::http::StatusCode;
 use klamm_service::{ClientId, Cx};
 use klamm_wire::{ErrorCode, Str};
@@ -41,22 +42,53 @@ pub(crate) enum Operation {
     SeekToEnd,
 }
 
-/// The bodies of all operations.
 #[derive(Deserialize)]
-struct Body {
+#[serde(deny_unknown_fields)]
+struct NewSubscription {
+    #[serde(default, deserialize_with = "coerced")]
     topics: Option<BTreeSet<Str>>,
     topic_pattern: Option<Str>,
-    partitions: Option<Vec<Entry>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Partitions {
+    partitions: Option<Vec<Partition>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Partition {
+    #[serde(deserialize_with = "coerced")]
+    topic: Str,
+    #[serde(deserialize_with = "coerced")]
+    partition: i32,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Commit {
+    offsets: Option<Vec<Entry>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Positions {
     offsets: Option<Vec<Entry>>,
     timestamps: Option<Vec<Entry>>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Entry {
+    #[serde(deserialize_with = "coerced")]
     topic: Str,
+    #[serde(deserialize_with = "coerced")]
     partition: i32,
+    #[serde(default, deserialize_with = "coerced")]
     offset: Option<Offset>,
     timestamp: Option<Value>,
+    #[serde(default, deserialize_with = "coerced")]
     metadata: Option<Str>,
 }
 
@@ -125,7 +157,7 @@ impl Instance {
     }
 
     fn subscribe(&mut self, cx: &mut Cx<'_, ()>, request: &Request) -> Result<Value, Error> {
-        let Body { topics, topic_pattern, .. } = request.json()?;
+        let NewSubscription { topics, topic_pattern } = request.json()?;
         let exclusive =
             || Code::ILLEGAL_STATE.because("topics, a pattern and a manual assignment exclude each other");
         let (subscription, action) = match (topics, topic_pattern) {
@@ -224,7 +256,7 @@ impl Instance {
                 CommittedOffset { offset, leader_epoch: -1, metadata: entry.metadata.unwrap_or_default() },
             ))
         };
-        let entries = request.json::<Body>()?.offsets;
+        let entries = request.json::<Commit>()?.offsets;
         let offsets: Option<BTreeMap<_, _>> =
             entries.map(|it| it.into_iter().map(convert).collect()).transpose()?;
         // The consumer would retry a commit for a partition that does not exist until its timeout.
@@ -272,11 +304,18 @@ pub(super) fn committed_offsets(
 }
 
 fn partitions(request: &Request) -> Result<Option<BTreeSet<TopicPartition>>, Error> {
-    request.json::<Body>()?.partitions.map(|entries| entries.iter().map(Entry::name).collect()).transpose()
+    let name = |Partition { topic, partition }| {
+        Entry { topic, partition, offset: None, timestamp: None, metadata: None }.name()
+    };
+    request
+        .json::<Partitions>()?
+        .partitions
+        .map(|entries| entries.into_iter().map(name).collect())
+        .transpose()
 }
 
 fn positions(request: &Request) -> Result<Vec<(TopicPartition, StartAt)>, Error> {
-    let Body { offsets, timestamps, .. } = request.json()?;
+    let Positions { offsets, timestamps } = request.json()?;
     let at_offset = |entry: &Entry| Ok((entry.name()?, StartAt::Offset(entry.offset(0)?)));
     let at_time = |entry: &Entry| {
         let json = to_raw_value(&entry.timestamp).map_err(|error| Error::of_json(&error))?;

@@ -112,7 +112,12 @@ impl Proxy {
         }
         let mut page = Page {
             format: instance.format,
-            user: User { part: Part::Instance(id), actor: instance.actor.clone(), may_write: None },
+            user: User {
+                part: Part::Instance(id),
+                actor: instance.actor.clone(),
+                may_write: None,
+                arrived: cx.now.monotonic,
+            },
             schemas: &mut self.schemas,
             out: vec![b'['],
         };

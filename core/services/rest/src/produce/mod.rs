@@ -11,6 +11,7 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use klamm_client::producer::{BatchReport, BorrowedRecord, Header, RecordId, SendError};
+use klamm_schema::json::coerced;
 use klamm_service::{Cx, ExchangeId, Metrics};
 use klamm_wire::Str;
 use serde::de::{Error as _, SeqAccess, Visitor};
@@ -126,8 +127,10 @@ impl Prepared<'_> {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct JsonHeader {
     #[serde(alias = "key")]
+    #[serde(deserialize_with = "coerced")]
     name: Str,
     value: Option<String>,
 }

@@ -1,5 +1,6 @@
 //! A batch of records in version 2. If one of them cannot be converted, none is written.
 
+use klamm_schema::json::coerced;
 use klamm_service::Cx;
 use klamm_service::http::StatusCode;
 use klamm_wire::Str;
@@ -16,21 +17,26 @@ use crate::request::{Request, Response, V2};
 use crate::schemas::{Spec, User};
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Body<'a> {
     #[serde(borrow)]
     records: Bounded<Record<'a>, RECORDS_MAX>,
     key_schema: Option<Str>,
+    #[serde(default, deserialize_with = "coerced")]
     key_schema_id: Option<i32>,
     value_schema: Option<Str>,
+    #[serde(default, deserialize_with = "coerced")]
     value_schema_id: Option<i32>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Record<'a> {
     #[serde(borrow)]
     key: Option<&'a RawValue>,
     #[serde(borrow)]
     value: Option<&'a RawValue>,
+    #[serde(default, deserialize_with = "coerced")]
     partition: Option<i32>,
     headers: Headers,
 }
@@ -67,7 +73,9 @@ impl Proxy {
         for (index, record) in records.into_iter().enumerate() {
             let located =
                 |error: Error| error.code.because(format_args!("record {index}: {}", error.message));
-            prepared.push(Ok(prepare(record, partition, &key, &value).map_err(located)?));
+            prepared.push(Ok(
+                prepare(record, partition, &key, &value, request.config.is_verbatim).map_err(located)?
+            ));
         }
         self.send(cx, request, &prepared)?;
         Ok(Batch::V2(SchemaIds { key: key.writer().map(|it| it.id), value: value.writer().map(|it| it.id) }))
@@ -154,12 +162,13 @@ fn prepare<'a>(
     partition: Option<i32>,
     key: &Encoder,
     value: &Encoder,
+    is_verbatim: bool,
 ) -> Result<Prepared<'a>, Error> {
     Ok(Prepared {
         partition: partition.or(record.partition),
         timestamp_ms: None,
-        key: record.key.map(|data| key.encode(data)).transpose()?,
-        value: record.value.map(|data| value.encode(data)).transpose()?,
+        key: record.key.map(|data| key.encode(data, is_verbatim)).transpose()?,
+        value: record.value.map(|data| value.encode(data, is_verbatim)).transpose()?,
         headers: convert_headers(record.headers)?,
     })
 }

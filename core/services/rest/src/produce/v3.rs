@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use klamm_schema::json::coerced;
 use klamm_service::Cx;
 use klamm_wire::Str;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,7 @@ use crate::request::{JSON, Request, Response};
 use crate::schemas::{Schemas, Spec, User};
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Entries<'a> {
     #[serde(borrow)]
     entries: Bounded<&'a RawValue, RECORDS_MAX>,
@@ -23,11 +25,16 @@ struct Entries<'a> {
 
 #[derive(Deserialize)]
 struct EntryId {
+    #[serde(deserialize_with = "coerced")]
     id: Str,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Record<'a> {
+    /// Only an entry of a batch has it.
+    id: Option<serde::de::IgnoredAny>,
+    #[serde(default, deserialize_with = "coerced")]
     partition_id: Option<i32>,
     headers: Headers,
     #[serde(borrow)]
@@ -39,12 +46,16 @@ struct Record<'a> {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Data<'a> {
     #[serde(rename = "type")]
     format: Option<Format>,
+    #[serde(default, deserialize_with = "coerced")]
     subject: Option<Str>,
     subject_name_strategy: Option<Str>,
+    #[serde(default, deserialize_with = "coerced")]
     schema_id: Option<i32>,
+    #[serde(default, deserialize_with = "coerced")]
     schema_version: Option<i32>,
     schema: Option<Str>,
     #[serde(borrow)]
@@ -102,13 +113,21 @@ type Encoded<'a> = (Option<Cow<'a, [u8]>>, Option<DataEcho>);
 pub(super) struct Converter {
     user: User,
     topic: Str,
+    is_verbatim: bool,
+    is_batch: bool,
     /// For the value and for the key.
     last: [Option<(Spec, Encoder, Option<Str>)>; 2],
 }
 
 impl Converter {
     pub(super) fn new(request: &Request) -> Result<Self, Error> {
-        Ok(Self { user: User::of(request), topic: request.topic()?.clone(), last: [None, None] })
+        Ok(Self {
+            user: User::of(request),
+            topic: request.topic()?.clone(),
+            is_verbatim: request.config.is_verbatim,
+            is_batch: false,
+            last: [None, None],
+        })
     }
 
     /// `None` while a schema is pending.
@@ -132,6 +151,10 @@ impl Converter {
         json: &'a [u8],
     ) -> Step<(Prepared<'a>, Echo)> {
         let record: Record<'a> = parse(json).map_err(|error| Error { code: Code::BAD_REQUEST, ..error })?;
+        if record.id.is_some() && !self.is_batch {
+            return Err(Code::BAD_REQUEST.because("invalid request: unknown field `id`").into());
+        }
+
         let timestamp_ms = record.timestamp.map(parse_timestamp).transpose()?;
         let headers = convert_headers(record.headers)?;
         let (key, key_echo) = self.data(cx, schemas, true, record.key)?;
@@ -176,7 +199,7 @@ impl Converter {
         };
         let side = if is_key { "key" } else { "value" };
         let bytes = encoder
-            .encode(json)
+            .encode(json, self.is_verbatim)
             .map_err(|error| error.code.because(format_args!("{side}: {}", error.message)))?;
         let echo = DataEcho {
             format: Some(encoder.format()),
@@ -197,7 +220,7 @@ impl Proxy {
         body: &[u8],
     ) -> Step<Batch> {
         request.check_is_json()?;
-        let mut converter = Converter::new(request)?;
+        let mut converter = Converter { is_batch: true, ..Converter::new(request)? };
         let Entries { entries: Bounded(entries) } = parse(body)?;
         let ids = entry_ids(&entries)?;
         let converted =

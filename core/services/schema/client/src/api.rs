@@ -27,12 +27,14 @@ pub struct SchemaText {
     pub text: Str,
     /// The references.
     pub references: Vec<SchemaReference>,
+    /// See [`Definition::with_compiled_indexes`].
+    pub(crate) has_compiled_indexes: bool,
 }
 
 impl SchemaText {
     /// A schema without references.
     pub fn new(format: Format, text: impl Into<Str>) -> Self {
-        Self { format, text: text.into(), references: Vec::new() }
+        Self { format, text: text.into(), references: Vec::new(), has_compiled_indexes: false }
     }
 
     /// The body of a request that registers, looks up or checks the schema.
@@ -51,7 +53,12 @@ impl SchemaText {
     pub fn from_json(response: &serde_json::Value) -> Option<Self> {
         let format = response["schemaType"].as_str().map_or(Some(Format::Avro), Format::from_name)?;
         let references = Option::deserialize(&response["references"]).ok()?.unwrap_or_default();
-        Some(Self { format, text: response["schema"].as_str()?.into(), references })
+        Some(Self {
+            format,
+            text: response["schema"].as_str()?.into(),
+            references,
+            has_compiled_indexes: response["messageIndexes"] == "COMPILED",
+        })
     }
 }
 

@@ -22,8 +22,11 @@ mod error;
 mod registry;
 mod settings;
 mod transport;
+mod validator;
 
 pub use api::{SchemaReference, SchemaText, path_segment};
 pub use error::Error;
 pub use registry::{Choice, Reader, Registry, Writer, context};
 pub use settings::{Settings, SubjectNameStrategy};
+#[doc(hidden)]
+pub use validator::Validator;

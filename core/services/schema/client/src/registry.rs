@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use klamm_schema::framing::{self, Guid, SchemaId};
 use klamm_schema::{Codec, DataError, Definition, Format, Reference, SchemaError, limits};
-use klamm_service::{Cx, ExchangeId, Input};
+use klamm_service::{Cx, ExchangeId, Input, Timestamp};
 use klamm_wire::Str;
 use serde_json::Value;
 
@@ -44,6 +44,7 @@ pub struct Reader {
     pub definition: Definition,
     /// The codec.
     pub codec: Arc<dyn Codec>,
+    pub(crate) record_name: Option<String>,
 }
 
 /// Writes the frames and payloads of one record type. Keep it for as long as the schema is the same.
@@ -188,7 +189,67 @@ impl Registry {
         let reader = compiled.reader(SchemaId::Id(id), indexes.clone())?;
         let guid = response["guid"].as_str().and_then(|guid| guid.parse().ok());
         let (definition, codec) = (reader.definition.clone(), Arc::clone(&reader.codec));
-        Ok(Writer { id, guid, version: number("version"), definition, codec, indexes })
+        // The response for an id names a version of any subject.
+        let version = number("version").filter(|_| !matches!(choice, Choice::Id(_)));
+        Ok(Writer { id, guid, version, definition, codec, indexes })
+    }
+
+    /// Whether the default context has a schema. `false` was true at `since` or later.
+    pub(crate) fn has_schema<C>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        id: SchemaId,
+        since: Timestamp,
+    ) -> Result<bool, Error> {
+        Ok(self.readers.get("").is_some_and(|known| known.contains_key(&id))
+            || self.transport.search(cx, by_id("", id), since, |_| Some(()))?.is_some())
+    }
+
+    /// The version that has this schema in a subject, or in the subject that it is an alias of. `None` was true at `since` or later.
+    #[doc(hidden)]
+    pub fn version_of<C>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        subject: &str,
+        id: SchemaId,
+        since: Timestamp,
+    ) -> Result<Option<i32>, Error> {
+        let number = |value: &Value| i32::try_from(value.as_i64()?).ok();
+        let changing = |path: String| Query { expires: true, ..get(path) };
+        let within = context(subject);
+        let id = match id {
+            SchemaId::Id(id) => Some(id),
+            SchemaId::Guid(guid) => {
+                self.transport.search(cx, changing(format!("/schemas/guids/{guid}/ids")), since, |ids| {
+                    let name = if within.is_empty() { "." } else { within.trim_matches(':') };
+                    number(&ids.as_array()?.iter().find(|it| it["context"] == name)?["id"])
+                })?
+            }
+        };
+        let Some(id) = id else { return Ok(None) };
+
+        // The URL of the registry can select a context, which the response then names.
+        let unqualified = |name: &str| name[context(name).len()..].to_owned();
+        let selector =
+            if within.is_empty() { String::new() } else { format!("?subject={}", path_segment(within)) };
+        let versions = changing(format!("/schemas/ids/{id}/versions{selector}"));
+        let version_in = |name: &str, versions: &Value| {
+            let is_wanted = |it: &&Value| it["subject"].as_str().map(unqualified) == Some(unqualified(name));
+            versions.as_array()?.iter().filter(is_wanted).filter_map(|it| number(&it["version"])).max()
+        };
+        if let Some(version) =
+            self.transport.search(cx, versions.clone(), since, |it| version_in(subject, it))?
+        {
+            return Ok(Some(version));
+        }
+
+        let config = changing(format!("/config/{}", path_segment(subject)));
+        let alias =
+            self.transport.search(cx, config, since, |config| config["alias"].as_str().map(str::to_owned))?;
+        match alias.filter(|alias| [within, ""].contains(&context(alias))) {
+            Some(alias) => self.transport.search(cx, versions, since, |it| version_in(&alias, it)),
+            None => Ok(None),
+        }
     }
 
     /// Parses a schema with its references, which are looked up in the context of `subject`.
@@ -230,6 +291,8 @@ impl Registry {
             references.push(Reference { name: reference.name.clone(), definition });
         }
         let parsed = Definition::parse(schema.format, &schema.text, references);
+        let parsed =
+            if schema.has_compiled_indexes { parsed.map(Definition::with_compiled_indexes) } else { parsed };
         if self.definitions.len() >= COMPILED {
             self.definitions.clear();
         }
@@ -270,6 +333,7 @@ impl Compiled {
         let reader = Arc::new(Reader {
             id,
             codec: self.definition.codec(&indexes)?,
+            record_name: self.definition.record_name(&indexes),
             definition: self.definition.clone(),
         });
         self.messages.insert(indexes, Arc::clone(&reader));

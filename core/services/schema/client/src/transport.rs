@@ -35,6 +35,7 @@ pub(crate) struct Query {
 #[derive(Clone, Debug)]
 struct Entry {
     result: Result<Arc<serde_json::Value>, Error>,
+    sent: Timestamp,
     received: Timestamp,
     bytes: usize,
 }
@@ -42,6 +43,7 @@ struct Entry {
 #[derive(Clone, Debug)]
 struct Attempt {
     query: Query,
+    sent: Timestamp,
     /// The index of the URL.
     instance: usize,
     /// The number of instances that have failed this query.
@@ -78,6 +80,37 @@ impl Transport {
                 return entry.result.clone();
             }
         }
+        self.request(cx, query)
+    }
+
+    /// What `find` finds in a response. A miss counts only in a recent response to a request that was sent at `since` or later.
+    pub(crate) fn search<C, T>(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        query: Query,
+        since: Timestamp,
+        find: impl FnOnce(&serde_json::Value) -> Option<T>,
+    ) -> Result<Option<T>, Error> {
+        let Some(entry) = self.cache.get(&query) else { return self.request(cx, query) };
+        let age = cx.now.monotonic.since(entry.received);
+        match entry.result.as_deref().map(find) {
+            Ok(Some(found)) if !query.expires || age < self.settings.latest_ttl.max(FAILURE_TTL) => {
+                Ok(Some(found))
+            }
+            Ok(Some(_)) => self.request(cx, query),
+            Err(error) if !error.is_not_found() => {
+                if age < FAILURE_TTL {
+                    Err(error.clone())
+                } else {
+                    self.request(cx, query)
+                }
+            }
+            _ if entry.sent >= since && age < self.settings.timeout => Ok(None),
+            _ => self.request(cx, query),
+        }
+    }
+
+    fn request<C, T>(&mut self, cx: &mut Cx<'_, C>, query: Query) -> Result<T, Error> {
         if self.in_flight.len() < IN_FLIGHT && !self.in_flight.values().any(|attempt| attempt.query == query)
         {
             self.send(cx, query, self.instance, 0)?;
@@ -125,7 +158,7 @@ impl Transport {
         id: ExchangeId,
         mut result: Result<Arc<serde_json::Value>, Error>,
     ) -> bool {
-        let Attempt { query, instance, failures, body, .. } =
+        let Attempt { query, sent, instance, failures, body, .. } =
             self.in_flight.remove(&id).expect("the exchange is in flight");
         let instances = self.settings.urls.len();
         if let Err(Error::Unavailable(reason)) = &mut result {
@@ -138,7 +171,7 @@ impl Transport {
             self.instance = instance;
         }
         let bytes = body.len() + query.path.len() + query.body.as_ref().map_or(0, Bytes::len);
-        self.remember(query, Entry { result, received: cx.now.monotonic, bytes });
+        self.remember(query, Entry { result, sent, received: cx.now.monotonic, bytes });
         true
     }
 
@@ -163,7 +196,10 @@ impl Transport {
         head.headers.extend(query.body.as_ref().map(|_| (CONTENT_TYPE, MEDIA_TYPE)));
         head.headers.extend(self.settings.authorization.clone().map(|value| (AUTHORIZATION, value)));
         let id = cx.request(head, Body::Full(query.body.clone().unwrap_or_default()));
-        self.in_flight.insert(id, Attempt { query, instance, failures, status: 0, body: Vec::new() });
+        self.in_flight.insert(
+            id,
+            Attempt { query, sent: cx.now.monotonic, instance, failures, status: 0, body: Vec::new() },
+        );
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use super::encode::{Encoder, Typed};
 use super::from_json::{Dialect, JsonWriter};
 use super::graph::{Graph, Shape};
 use super::{decode, to_json, to_model};
-use crate::codec::Codec;
+use crate::codec::{BranchNames, Codec};
 use crate::error::{DataError, SchemaError};
 use crate::json_text;
 use crate::model::{Schema, Value};
@@ -66,7 +66,28 @@ impl AvroCodec {
 
 impl Codec for AvroCodec {
     fn to_json(&self, payload: &[u8], out: &mut Vec<u8>) -> Result<(), DataError> {
-        self.read(payload, |input| to_json::convert(&self.graph, self.graph.root, input, out, 0))
+        self.to_json_with(payload, BranchNames::Everywhere, out)
+    }
+
+    fn to_json_with(&self, payload: &[u8], names: BranchNames, out: &mut Vec<u8>) -> Result<(), DataError> {
+        self.read(payload, |input| to_json::convert(&self.graph, self.graph.root, names, input, out, 0))
+    }
+
+    /// The exact rules come first, because with coercion a value can fit several branches of a union.
+    fn write_json_coerced(&self, text: &str, out: &mut Vec<u8>) -> Result<(), DataError> {
+        let start = out.len();
+        self.write_json(text, out).or_else(|_| {
+            let json = json_text::parse_record(text)?;
+            out.truncate(start);
+            self.write(out, |out| {
+                JsonWriter::new(&self.graph, text.len(), out).coercing().write(
+                    self.graph.root,
+                    &json,
+                    Dialect::Record,
+                    0,
+                )
+            })
+        })
     }
 
     fn write_json(&self, text: &str, out: &mut Vec<u8>) -> Result<(), DataError> {

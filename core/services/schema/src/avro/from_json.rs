@@ -23,12 +23,18 @@ pub(super) struct JsonWriter<'a> {
     graph: &'a Graph,
     pub(super) out: &'a mut Vec<u8>,
     pub(super) budget: Budget,
+    coerces: bool,
 }
 
 impl<'a> JsonWriter<'a> {
     /// `input_bytes` is the size of the JSON text.
     pub(super) fn new(graph: &'a Graph, input_bytes: usize, out: &'a mut Vec<u8>) -> Self {
-        Self { graph, out, budget: Budget::for_input(input_bytes) }
+        Self { graph, out, budget: Budget::for_input(input_bytes), coerces: false }
+    }
+
+    /// Also accepts what Java's `JsonDecoder` does: `1.0` as an integer, and additional fields in a complete record.
+    pub(super) fn coercing(self) -> Self {
+        Self { coerces: true, ..self }
     }
 
     /// `depth` is the number of brackets around the value in the JSON encoding.
@@ -69,6 +75,12 @@ impl<'a> JsonWriter<'a> {
                 self.budget.spend_on_text(text)?;
                 write_text(self.out, node, text)?;
             }
+            (Shape::Int | Shape::Long, Json::Number(number)) if self.coerces && number.is_f64() => {
+                // Above 2^53, the digits that were sent are already lost.
+                let whole = number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < 2_f64.powi(53));
+                let written = whole.and_then(|it| write_scalar(self.out, &node.shape, &(it as i64).into()));
+                written.ok_or_else(|| mismatch(node, &brief(json)))?;
+            }
             _ => write_scalar(self.out, &node.shape, json).ok_or_else(|| mismatch(node, &brief(json)))?,
         }
         Ok(())
@@ -96,7 +108,11 @@ impl<'a> JsonWriter<'a> {
             && members.keys().zip(&record.fields).all(|(key, field)| **key == *field.name);
         if dialect == Dialect::Record && !is_in_order {
             self.budget.spend(members.len().min(record.fields.len()))?;
-            if let Some(unknown) = members.keys().find(|key| !record.positions.contains_key(key.as_str())) {
+            // Beside a missing field, an unknown one is probably its misspelt name.
+            let is_complete = || record.fields.iter().all(|field| members.contains_key(&*field.name));
+            if let Some(unknown) = members.keys().find(|key| !record.positions.contains_key(key.as_str()))
+                && !(self.coerces && is_complete())
+            {
                 return Err(DataError::new(format!("the schema has no field {}", quoted(unknown))));
             }
         }

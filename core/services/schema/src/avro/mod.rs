@@ -29,8 +29,8 @@ use parse::Checks;
 use print::Style;
 
 use crate::codec::Codec;
-use crate::definition::{self, Incompatibility, Reference};
-use crate::error::SchemaError;
+use crate::definition::{self, Incompatibility, Reference, Validation};
+use crate::error::{SchemaError, SchemaErrorKind};
 
 /// A valid Avro schema.
 #[derive(Debug)]
@@ -55,8 +55,29 @@ impl Parsed {
     }
 
     /// Validates names and default values, which older parsers did not.
-    pub(crate) fn check_new(&self) -> Result<(), SchemaError> {
-        parse::parse(&self.source, &self.imports, Checks::All).map(drop)
+    pub(crate) fn validate(&self, level: Validation) -> Result<(), SchemaError> {
+        let checks = match level {
+            Validation::Usable => return Ok(()),
+            Validation::Names => Checks::Names,
+            Validation::Defaults | Validation::Strict => Checks::All,
+        };
+        parse::parse(&self.source, &self.imports, checks).map(drop)
+    }
+
+    /// The text with the types of references written out.
+    pub(crate) fn resolved(&self) -> Result<String, SchemaError> {
+        let linked = self.linked();
+        if print::is_too_deep(&linked) {
+            return Err(SchemaError::new(
+                SchemaErrorKind::TooLarge,
+                "with its references, the schema is nested too deeply",
+            ));
+        }
+        Ok(print::text(&linked, Style::Stored))
+    }
+
+    pub(crate) fn meaning(&self) -> String {
+        print::flat(&self.linked())
     }
 
     pub(crate) fn text(&self) -> String {

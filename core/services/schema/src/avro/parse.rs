@@ -26,7 +26,9 @@ pub(super) enum Checks {
     Legacy,
     /// What is needed to read and write records.
     Structure,
-    /// Also the characters of names, and default values.
+    /// Also the characters of names.
+    Names,
+    /// Also default values.
     All,
 }
 
@@ -265,7 +267,7 @@ impl<'a> Parser<'a> {
 
     fn check_name(&self, at: &Json, part: &str) -> Result<(), SchemaError> {
         self.check_length(at, part)?;
-        if self.checks != Checks::All || name::is_valid(part) {
+        if !matches!(self.checks, Checks::Names | Checks::All) || name::is_valid(part) {
             return Ok(());
         }
         let rule = "it must consist of letters, digits and underscores, and not start with a digit";

@@ -12,14 +12,22 @@ use crate::{json_text, limits};
 pub(super) enum Style {
     /// As Java's `Schema.toString()`.
     Stored,
-    /// Full names, and sorted aliases and properties.
+    /// Sorted aliases and properties. A type is referred to by its full name.
     Normalized,
+    /// One normalized definition. The named types in it appear by name.
+    Flat,
     /// One definition without documentation and aliases. The types in it appear by name.
     Outline,
 }
 
 pub(super) fn text(graph: &Graph, style: Style) -> String {
     json_text::print(&Printer::new(graph, style).node(graph.root, "", 1))
+}
+
+/// The root and each named type, one after the other, so that the place of a definition makes no difference.
+pub(super) fn flat(graph: &Graph) -> String {
+    let types = [&graph.root].into_iter().chain(graph.names.values().filter(|id| **id != graph.root));
+    types.map(|&id| json_text::print(&Printer::new(graph, Style::Flat).node(id, "", 1))).collect()
 }
 
 /// What two definitions of one name must agree in.
@@ -52,8 +60,8 @@ impl<'a> Printer<'a> {
         let mut object = Map::new();
         match (&node.name, &node.shape) {
             (Some(name), shape) => {
-                let is_elsewhere =
-                    matches!(shape, Shape::Import) || (self.style == Style::Outline && depth > 1);
+                let is_elsewhere = matches!(shape, Shape::Import)
+                    || (matches!(self.style, Style::Outline | Style::Flat) && depth > 1);
                 if is_elsewhere || !self.printed.insert(id) {
                     return self.spelled(name, namespace).into();
                 }
@@ -82,8 +90,8 @@ impl<'a> Printer<'a> {
         let mut object = Map::new();
         let is_error = matches!(&node.shape, Shape::Record(record) if record.is_error);
         put(&mut object, "type", if is_error { "error" } else { node.shape.keyword() });
-        put(&mut object, "name", if self.style == Style::Stored { name.simple() } else { &name.full });
-        if name.namespace() != namespace && (self.style == Style::Stored || name.namespace().is_empty()) {
+        put(&mut object, "name", name.simple());
+        if name.namespace() != namespace {
             put(&mut object, "namespace", name.namespace());
         }
         self.doc(&mut object, node.doc.as_deref());
@@ -141,7 +149,7 @@ impl<'a> Printer<'a> {
             return;
         }
         let mut aliases: Vec<&str> = aliases.collect();
-        if self.style == Style::Normalized {
+        if self.style != Style::Stored {
             aliases.sort_unstable();
         }
         if !aliases.is_empty() {

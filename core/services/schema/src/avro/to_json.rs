@@ -2,6 +2,7 @@
 
 use super::binary::Input;
 use super::graph::{Graph, Id, Shape};
+use crate::codec::BranchNames;
 use crate::error::DataError;
 use crate::json_text::{append, append_float, too_deep};
 use crate::limits;
@@ -10,6 +11,7 @@ use crate::limits;
 pub(super) fn convert(
     graph: &Graph,
     id: Id,
+    names: BranchNames,
     input: &mut Input<'_>,
     out: &mut Vec<u8>,
     depth: usize,
@@ -32,11 +34,16 @@ pub(super) fn convert(
         }
         Shape::Union(union) => match input.branch(union)? {
             (at, _) if union.null == Some(at) => out.extend_from_slice(b"null"),
+            (_, branch)
+                if names == BranchNames::Nowhere || (names == BranchNames::BelowRoot && depth == 0) =>
+            {
+                convert(graph, branch, names, input, out, depth)?;
+            }
             (_, branch) => {
                 let depth = open(out, b'{', depth)?;
                 input.budget.spend_on_text(graph[branch].label())?;
                 key(out, 0, graph[branch].label());
-                convert(graph, branch, input, out, depth)?;
+                convert(graph, branch, names, input, out, depth)?;
                 out.push(b'}');
             }
         },
@@ -44,7 +51,7 @@ pub(super) fn convert(
             let depth = open(out, b'[', depth)?;
             input.items(|input, index| {
                 separate(out, index);
-                convert(graph, *items, input, out, depth).map_err(|error| error.within(index))
+                convert(graph, *items, names, input, out, depth).map_err(|error| error.within(index))
             })?;
             out.push(b']');
         }
@@ -53,7 +60,7 @@ pub(super) fn convert(
             input.items(|input, index| {
                 let name = input.string()?;
                 key(out, index, name);
-                convert(graph, *values, input, out, depth).map_err(|error| error.within(name))
+                convert(graph, *values, names, input, out, depth).map_err(|error| error.within(name))
             })?;
             out.push(b'}');
         }
@@ -62,7 +69,8 @@ pub(super) fn convert(
             for (index, field) in record.fields.iter().enumerate() {
                 input.budget.spend_on_text(&field.name)?;
                 key(out, index, &field.name);
-                convert(graph, field.node, input, out, depth).map_err(|error| error.within(&field.name))?;
+                convert(graph, field.node, names, input, out, depth)
+                    .map_err(|error| error.within(&field.name))?;
             }
             out.push(b'}');
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jsonschema::{Draft, ReferencingError, Registry, Retrieve, Uri, ValidationError, uri};
 use serde_json::Value as Json;
 
+use super::rewrite::{self, Definitions};
 use crate::definition::{Parsed, Reference};
 use crate::error::{SchemaError, SchemaErrorKind};
 use crate::{json_text, limits};
@@ -15,34 +16,48 @@ const DRAFT_7: &str = "http://json-schema.org/draft-07/schema#";
 /// The base of relative references in a document without `$id`.
 const NO_BASE: &str = "json-schema:///";
 
-/// One text that is valid by the meta-schema of its draft.
+/// One text.
 #[derive(Debug)]
 pub(super) struct Document {
-    text: String,
-    /// `$schema` names a known draft, which is 7 unless the text names another.
+    pub(super) text: String,
+    /// In the form of [`rewrite::for_validator`]. `$schema` names a known draft, which is 7 unless the text names another.
     pub(super) json: Json,
     pub(super) draft: Draft,
 }
 
 impl Document {
     pub(super) fn parse(text: &str) -> Result<Self, SchemaError> {
+        let mut document = Self::as_written(text)?;
+        rewrite::for_validator(&mut document.json);
+        Ok(document)
+    }
+
+    fn as_written(text: &str) -> Result<Self, SchemaError> {
         let mut json = json_text::parse_schema(text)?;
+        if !json.is_object() && !json.is_boolean() {
+            return Err(SchemaError::invalid(format!(
+                "a schema is an object or a boolean, not {}",
+                json_text::brief(&json)
+            ))
+            .at_line(1));
+        }
+
         let draft = Draft::Unknown.detect(&json);
         if let (Draft::Unknown, Json::Object(object)) = (draft, &mut json) {
             object.insert("$schema".into(), DRAFT_7.into());
         }
-        let document = Self {
+        Ok(Self {
             text: text.into(),
             json,
             draft: if draft == Draft::Unknown { Draft::Draft7 } else { draft },
-        };
-        jsonschema::meta::validate(&document.json).map_err(|error| document.invalid(&error))?;
-        Ok(document)
+        })
     }
 
-    /// The document without the implied `$schema`.
-    pub(super) fn written(&self) -> Json {
-        json_text::parse_schema(&self.text).expect("the text was parsed before")
+    /// Validates the document with the meta-schema of its draft.
+    pub(super) fn check_keywords(&self, is_as_written: bool) -> Result<(), SchemaError> {
+        let written = is_as_written.then(|| Self::as_written(&self.text)).transpose()?;
+        let document = written.as_ref().unwrap_or(self);
+        jsonschema::meta::validate(&document.json).map_err(|error| document.invalid(&error))
     }
 
     /// The error of the validator for a part of this document.
@@ -119,9 +134,12 @@ impl Bundle {
 
     pub(super) fn has_same_documents(&self, other: &Self) -> bool {
         let (ours, theirs) = (&self.others.0, &other.others.0);
-        self.root.json == other.root.json
+        let is_same = |a: &Document, b: &Document| {
+            rewrite::have_same_assertions(&a.json, &b.json, Definitions::Compared)
+        };
+        is_same(&self.root, &other.root)
             && ours.keys().eq(theirs.keys())
-            && ours.values().zip(theirs.values()).all(|(a, b)| a.json == b.json)
+            && ours.values().zip(theirs.values()).all(|(a, b)| is_same(a, b))
     }
 
     fn unresolved(&self, error: &ReferencingError) -> SchemaError {

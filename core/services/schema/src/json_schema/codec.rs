@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::bundle::Bundle;
 use super::checker::Checker;
+use super::defaults::Defaults;
 use super::graph::Graph;
 use super::read;
 use super::to_model::{Absent, to_model};
@@ -18,6 +19,7 @@ pub(super) struct JsonCodec {
     bundle: Arc<Bundle>,
     checker: OnceLock<Result<Checker, SchemaError>>,
     models: OnceLock<Result<Models, SchemaError>>,
+    defaults: OnceLock<Option<Defaults>>,
 }
 
 #[derive(Debug)]
@@ -29,7 +31,7 @@ struct Models {
 
 impl JsonCodec {
     pub(super) fn new(bundle: Arc<Bundle>) -> Self {
-        Self { bundle, checker: OnceLock::new(), models: OnceLock::new() }
+        Self { bundle, checker: OnceLock::new(), models: OnceLock::new(), defaults: OnceLock::new() }
     }
 
     fn models(&self) -> Result<&Models, SchemaError> {
@@ -43,6 +45,15 @@ impl JsonCodec {
             })
         });
         models.as_ref().map_err(Clone::clone)
+    }
+
+    fn defaults(&self) -> Option<&Defaults> {
+        let read = || {
+            let (registry, mut graph) = (self.bundle.registry().ok()?, Graph::new());
+            let root = read::add(&mut graph, &self.bundle, &registry).ok()?;
+            Defaults::new(&graph, root)
+        };
+        self.defaults.get_or_init(read).as_ref()
     }
 
     fn validate(&self, text: &str) -> Result<(), DataError> {
@@ -60,6 +71,21 @@ impl Codec for JsonCodec {
         self.validate(json)?;
         json_text::append_compact(out, json);
         Ok(())
+    }
+
+    fn write_json_coerced(&self, json: &str, out: &mut Vec<u8>) -> Result<(), DataError> {
+        let filled = self.defaults().map(|defaults| defaults.fill(json)).transpose()?;
+        // A default that breaks its own schema must not make a valid record fail.
+        let text = match filled.as_deref().filter(|filled| self.validate(filled).is_ok()) {
+            Some(filled) => filled,
+            None => self.validate(json).map(|()| json)?,
+        };
+        out.extend_from_slice(&crate::json::compact(text));
+        Ok(())
+    }
+
+    fn check(&self, payload: &[u8]) -> Result<(), DataError> {
+        self.validate(str::from_utf8(payload).map_err(|_| DataError::new("the record is not UTF-8"))?)
     }
 
     fn schema(&self) -> Result<Schema, SchemaError> {

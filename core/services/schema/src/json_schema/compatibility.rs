@@ -7,6 +7,7 @@ use std::mem::discriminant;
 
 use super::disjoint::Disjoint;
 use super::graph::{ANYTHING, Graph, Id, Shape};
+use super::rewrite::{self, Definitions};
 use super::rules::{Claim, Goal, Needs, Rules};
 use super::types::Types;
 use crate::definition::{Incompatibility, Policy};
@@ -77,7 +78,7 @@ impl<'a> Comparison<'a> {
 
     fn accepts(&mut self, goal: Goal, needs: &mut Needs<'a>) {
         let graph = self.graph;
-        let is_exclusive = goal.claim == Claim::Accepts && !self.rules.is_lenient(goal);
+        let is_exclusive = goal.claim == Claim::Accepts && self.rules.is_exclusive(goal);
         match (&graph[goal.reader].shape, &graph[goal.writer].shape) {
             (Shape::All(parts), _) => {
                 parts.iter().for_each(|&it| needs.pair("", goal.accepts(it, goal.writer)))
@@ -189,7 +190,7 @@ impl<'a> Comparison<'a> {
 
     fn identical(&self, goal: Goal, needs: &mut Needs<'a>) {
         let (reader, writer) = (&self.graph[goal.reader], &self.graph[goal.writer]);
-        if reader.source != writer.source
+        if !rewrite::have_same_assertions(reader.source, writer.source, Definitions::Ignored)
             || reader.draft != writer.draft
             || reader.children.len() != writer.children.len()
         {

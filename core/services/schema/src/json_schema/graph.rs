@@ -23,6 +23,8 @@ pub(super) struct Graph<'a> {
     pub(super) has_dynamic_references: bool,
     /// The most subschemas and references that apply to one value in a row.
     pub(super) chain_length: usize,
+    /// Whether formats and content keywords are left out, and `integer` means the same in all drafts.
+    pub(super) is_coarse: bool,
 }
 
 pub(super) struct Node<'a> {
@@ -59,7 +61,8 @@ impl<'a> Index<Id> for Graph<'a> {
 
 impl<'a> Graph<'a> {
     pub(super) fn new() -> Self {
-        let mut graph = Self { nodes: Vec::new(), has_dynamic_references: false, chain_length: 0 };
+        let mut graph =
+            Self { nodes: Vec::new(), has_dynamic_references: false, chain_length: 0, is_coarse: false };
         graph.push(Shape::Keywords(Box::default()), &Json::Bool(true), Draft::Draft7);
         graph.push(Shape::Keywords(Box::new(Keywords::nothing())), &Json::Bool(false), Draft::Draft7);
         graph.nodes[NOTHING].types = Types::NONE;

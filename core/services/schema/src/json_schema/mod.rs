@@ -4,12 +4,14 @@ mod bundle;
 mod checker;
 mod codec;
 mod compatibility;
+mod defaults;
 mod disjoint;
 mod fan_out;
 mod from_model;
 mod graph;
 mod keywords;
 mod read;
+mod rewrite;
 mod rules;
 #[cfg(test)]
 mod tests;
@@ -23,8 +25,9 @@ pub(crate) use from_model::from_model;
 use graph::Graph;
 
 use crate::codec::Codec;
-use crate::definition::{Incompatibility, Policy, Reference};
+use crate::definition::{Incompatibility, Policy, Reference, Validation};
 use crate::error::SchemaError;
+use crate::json_text;
 
 /// A valid JSON Schema.
 #[derive(Debug)]
@@ -42,19 +45,17 @@ impl Parsed {
         Ok(Self { bundle: Arc::new(bundle) })
     }
 
-    /// Compiles the regular expressions.
-    pub(crate) fn check_new(&self) -> Result<(), SchemaError> {
+    pub(crate) fn validate(&self, level: Validation) -> Result<(), SchemaError> {
+        self.bundle.root.check_keywords(level == Validation::Strict)?;
         checker::Checker::new(&self.bundle).map(drop)
     }
 
     pub(crate) fn text(&self) -> String {
-        self.bundle.root.written().to_string()
+        json_text::reprint(&self.bundle.root.text, false)
     }
 
     pub(crate) fn normalized(&self) -> String {
-        let mut json = self.bundle.root.written();
-        json.sort_all_objects();
-        json.to_string()
+        json_text::reprint(&self.bundle.root.text, true)
     }
 
     pub(crate) fn name(&self) -> Option<String> {
@@ -64,7 +65,7 @@ impl Parsed {
     pub(crate) fn incompatibilities(&self, writer: &Self, policy: Policy) -> Vec<Incompatibility> {
         const RESOLVED: &str = "the references were resolved when the schema was parsed";
         let registries = [self, writer].map(|it| it.bundle.registry().expect(RESOLVED));
-        let mut graph = Graph::new();
+        let mut graph = Graph { is_coarse: policy != Policy::Strict, ..Graph::new() };
         let reader_root = read::add(&mut graph, &self.bundle, &registries[0]).expect(RESOLVED);
         let writer_root = read::add(&mut graph, &writer.bundle, &registries[1]).expect(RESOLVED);
         if !graph.has_dynamic_references {

@@ -105,7 +105,7 @@ impl<'a> Reader<'_, 'a, '_> {
 
     fn fill(&mut self, id: Id, base: &Base) -> Result<(), SchemaError> {
         let (json, draft) = (self.graph[id].source, self.graph[id].draft);
-        let is_modern = draft >= Draft::Draft201909;
+        let (is_modern, is_coarse) = (draft >= Draft::Draft201909, self.graph.is_coarse);
         let mut parts = Vec::new();
         for key in
             ["$ref", "$dynamicRef", "$recursiveRef"].into_iter().filter(|key| is_modern || *key == "$ref")
@@ -125,7 +125,7 @@ impl<'a> Reader<'_, 'a, '_> {
                 id
             };
             parts.extend(json["allOf"].as_array().into_iter().flatten().map(&mut child));
-            shapes = own_shapes(id, json, draft, &mut child);
+            shapes = own_shapes(id, json, draft, is_coarse, &mut child);
         }
         let shape = match shapes.pop() {
             None if parts.is_empty() => Shape::Keywords(Box::default()),
@@ -146,10 +146,17 @@ fn own_shapes<'a>(
     id: Id,
     json: &'a Json,
     draft: Draft,
+    is_coarse: bool,
     child: &mut impl FnMut(&'a Json) -> Id,
 ) -> Vec<Shape<'a>> {
     let is_alone = IN_PLACE.iter().all(|key| json.get(key).is_none());
-    let keywords = Keywords::read(json, draft, is_alone, child);
+    let mut keywords = Keywords::read(json, draft, is_alone, child);
+    if is_coarse {
+        keywords.text_rules.retain(|keyword, _| *keyword == "pattern");
+        if keywords.types.overlaps(Types::INTEGER) {
+            keywords.types = keywords.types | Types::INTEGER;
+        }
+    }
     let mut shapes = Vec::new();
     if keywords != Keywords::default() {
         shapes.push(Shape::Keywords(Box::new(keywords)));

@@ -80,7 +80,12 @@ impl<'a> Rules<'a> {
         Self { graph, policy, patterns: BTreeMap::new() }
     }
 
-    pub(super) fn is_lenient(&self, goal: Goal) -> bool {
+    /// Whether a document must match only one branch of the reader's `oneOf`.
+    pub(super) fn is_exclusive(&self, goal: Goal) -> bool {
+        self.policy == Policy::Strict || goal.is_exact
+    }
+
+    fn is_lenient(&self, goal: Goal) -> bool {
         self.policy == Policy::Lenient && !goal.is_exact
     }
 
@@ -95,7 +100,10 @@ impl<'a> Rules<'a> {
         if types != goal.types {
             let rule = if types == Types::NONE { "TYPE_CHANGED" } else { "TYPE_NARROWED" };
             needs.broken("", rule, move || {
-                format!("The reader accepts {}, but the writer allows {}", reader.types, goal.types)
+                if reader.types.to_string() == goal.types.to_string() {
+    return "The writer allows integers such as 1.0, which the reader's draft 4 does not accept".into();
+}
+format!("The reader accepts {}, but the writer allows {}", reader.types, goal.types)
             });
         }
         values(types, reader, writer, needs);
@@ -110,7 +118,7 @@ impl<'a> Rules<'a> {
         }
         if types.overlaps(Types::OBJECT) {
             self.properties(goal, &reader.members, &writer.members, needs);
-            other_properties(goal, &reader.members, &writer.members, needs);
+            other_properties(goal, self.is_lenient(goal), &reader.members, &writer.members, needs);
             self.presence(goal, &reader.members, &writer.members, needs);
         }
     }
@@ -206,7 +214,13 @@ impl<'a> Rules<'a> {
 }
 
 /// The properties that neither schema names.
-fn other_properties<'a>(goal: Goal, reader: &'a Members<'a>, writer: &'a Members<'a>, needs: &mut Needs<'a>) {
+fn other_properties<'a>(
+    goal: Goal,
+    is_lenient: bool,
+    reader: &'a Members<'a>,
+    writer: &'a Members<'a>,
+    needs: &mut Needs<'a>,
+) {
     for (&pattern, &schema) in &reader.patterns {
         match writer.patterns.get(pattern) {
             Some(&given) => needs.pair(pattern, goal.inner(schema, given)),
@@ -222,7 +236,9 @@ fn other_properties<'a>(goal: Goal, reader: &'a Members<'a>, writer: &'a Members
     for (&pattern, &given) in writer.patterns.iter().filter(|(it, _)| !reader.patterns.contains_key(*it)) {
         needs.pair(pattern, goal.inner(reader.additional, given));
     }
-    if reader.additional != ANYTHING {
+    if reader.additional != ANYTHING
+        && !(is_lenient && (reader.additional == NOTHING || writer.additional == ANYTHING))
+    {
         let reason = Claim::Refused(
             "ADDITIONAL_PROPERTIES_NARROWED",
             "The reader's additionalProperties rejects properties that the writer allows",

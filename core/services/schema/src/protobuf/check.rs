@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
-use super::{Problem, child, constant, is_identifier, options, qualify, simple_name, tag};
+use super::{Problem, child, constant, indexes, is_identifier, options, qualify, simple_name, tag};
 use crate::limits::{PROTOBUF_DEPTH, PROTOBUF_NAME_BYTES, PROTOBUF_RANGES};
 
 /// Checks a file before it is linked. It is not changed.
@@ -54,7 +54,7 @@ fn message(path: &[i32], scope: &str, it: &DescriptorProto) -> Result<(), Proble
     ranges(path, scope, numbers.map(|(start, end)| (start.into(), i64::from(end) - 1)).collect())?;
     let names = it.field.iter().map(FieldDescriptorProto::name);
     reserved_names(path, tag::MESSAGE_FIELD, &it.reserved_name, names)?;
-    if it.options.as_ref().is_some_and(|options| options.map_entry()) && !is_map_entry(it) {
+    if (indexes::is_implied(it) || indexes::is_declared_entry(it)) && !is_map_entry(it) {
         let message = format!("the map entry '{scope}' must have exactly the fields key = 1 and value = 2");
         return Err(Problem::invalid(path, message));
     }

@@ -4,18 +4,20 @@ use std::sync::OnceLock;
 
 use prost_reflect::{DynamicMessage, MessageDescriptor};
 
-use super::{decode, encode, json, to_model, wire};
+use super::{decode, encode, json, names, to_model, wire};
 use crate::{Codec, DataError, Schema, SchemaError, Value};
 
 #[derive(Debug)]
 pub(super) struct MessageCodec {
     message: MessageDescriptor,
     schema: OnceLock<Result<Schema, SchemaError>>,
+    /// Whether JSON input needs [`names::to_linked`].
+    has_renamed: bool,
 }
 
 impl MessageCodec {
     pub(super) fn new(message: MessageDescriptor) -> Self {
-        Self { message, schema: OnceLock::new() }
+        Self { has_renamed: names::has_renamed(message.parent_pool()), message, schema: OnceLock::new() }
     }
 
     fn read(&self, payload: &[u8]) -> Result<DynamicMessage, DataError> {
@@ -36,11 +38,16 @@ impl Codec for MessageCodec {
     }
 
     fn write_json(&self, json: &str, out: &mut Vec<u8>) -> Result<(), DataError> {
-        let mut parser = serde_json::Deserializer::from_str(json);
+        let renamed = self.has_renamed.then(|| names::to_linked(&self.message, json)).transpose()?;
+        let mut parser = serde_json::Deserializer::from_str(renamed.as_deref().unwrap_or(json));
         let message = DynamicMessage::deserialize(self.message.clone(), &mut parser)
             .and_then(|message| parser.end().map(|()| message))
             .map_err(|error| DataError::new(error.to_string()))?;
         write(&message, out)
+    }
+
+    fn check(&self, payload: &[u8]) -> Result<(), DataError> {
+        wire::check_required(&self.read(payload)?)
     }
 
     fn schema(&self) -> Result<Schema, SchemaError> {

@@ -16,29 +16,36 @@ pub(super) fn compare(reader: &FileDescriptor, writer: &FileDescriptor) -> Vec<I
         return comparison.found;
     }
     let declared = writer.parent_pool().all_messages().filter(|it| it.parent_file() == *writer);
-    declared.filter(|it| !it.is_map_entry()).for_each(|it| comparison.enqueue(it));
-    while let Some(written) = comparison.pending.pop_front() {
+    for written in declared.filter(|it| !it.is_map_entry()) {
         let name = written.full_name();
         match reader.parent_pool().get_message_by_name(name) {
-            Some(read) => comparison.message(&read, &written),
+            Some(read) => comparison.enqueue(read, written),
             None => comparison.report("MESSAGE_REMOVED", name, format!("The reader has no message '{name}'")),
         }
     }
+    while let Some((read, written)) = comparison.pending.pop_front() {
+        comparison.message(&read, &written);
+    }
     comparison.found
+}
+
+/// The name of a message without its package.
+fn local_name(message: &MessageDescriptor) -> &str {
+    message.full_name()[message.package_name().len()..].trim_start_matches('.')
 }
 
 #[derive(Default)]
 struct Comparison {
     found: Vec<Incompatibility>,
-    /// The writer's messages that remain to be compared, also imported ones. Each is compared once.
-    pending: VecDeque<MessageDescriptor>,
-    seen: BTreeSet<String>,
+    /// The reader's and the writer's messages that remain to be compared, also imported ones. Each pair is compared once.
+    pending: VecDeque<(MessageDescriptor, MessageDescriptor)>,
+    seen: BTreeSet<[String; 2]>,
 }
 
 impl Comparison {
-    fn enqueue(&mut self, written: MessageDescriptor) {
-        if self.seen.insert(written.full_name().to_owned()) {
-            self.pending.push_back(written);
+    fn enqueue(&mut self, read: MessageDescriptor, written: MessageDescriptor) {
+        if self.seen.insert([&read, &written].map(|it| it.full_name().to_owned())) {
+            self.pending.push_back((read, written));
         }
     }
 
@@ -112,8 +119,8 @@ impl Comparison {
     fn types(&mut self, read: &FieldDescriptor, written: &FieldDescriptor) -> Option<&'static str> {
         match (read.kind(), written.kind()) {
             _ if read.is_group() != written.is_group() => Some("FIELD_KIND_CHANGED"),
-            (Kind::Message(new), Kind::Message(old)) if new.full_name() == old.full_name() => {
-                self.enqueue(old);
+            (Kind::Message(new), Kind::Message(old)) if local_name(&new) == local_name(&old) => {
+                self.enqueue(new, old);
                 None
             }
             (Kind::Message(_), Kind::Message(_)) => Some("FIELD_NAMED_TYPE_CHANGED"),

@@ -1,25 +1,102 @@
 //! The values of options, as text.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::iter::Peekable;
 
 use prost_types::UninterpretedOption;
 
+use super::options;
 use super::source::string_length;
 
-/// The value of an option. A message takes several lines.
-pub(super) fn option(option: &UninterpretedOption) -> String {
-    if let Some(text) = &option.aggregate_value {
-        let mut tokens = tokens(text).chain(["}"]).peekable();
-        // The value of an undeclared option has not been checked, and may not be in text format.
-        let formatted = message(&mut tokens).filter(|_| tokens.next().is_none());
-        return formatted.unwrap_or_else(|| format!("{{ {text} }}"));
+/// A value in text format.
+enum Constant {
+    Scalar(String),
+    List(Vec<Self>),
+    Message(Vec<(String, Self)>),
+    /// A message of which an option such as `(a).b = 1` sets a part.
+    Part(Vec<(String, Self)>),
+}
+
+/// Each option as `name = value`. With `is_canonical`, all spellings of the same options give the same result.
+pub(super) fn assignments(all: &[UninterpretedOption], is_canonical: bool) -> Vec<String> {
+    let assignment = |name: &str, value: Constant| format!("{name} = {}", value.text(is_canonical));
+    if !is_canonical {
+        return all.iter().map(|option| assignment(&options::name(option), Constant::of(option))).collect();
     }
-    (option.string_value.as_deref().map(quote))
-        .or_else(|| option.positive_int_value.map(|it| it.to_string()))
-        .or_else(|| option.negative_int_value.map(|it| it.to_string()))
-        .or_else(|| option.double_value.map(float))
-        .unwrap_or_else(|| option.identifier_value().to_owned())
+
+    let nested = all.iter().filter_map(|option| {
+        let (first, rest) = option.name.split_first()?;
+        let value = rest.iter().rev().fold(Constant::of(option), |value, part| {
+            let name = &part.name_part;
+            Constant::Part(vec![(if part.is_extension { format!("[{name}]") } else { name.clone() }, value)])
+        });
+        let name = first.name_part.trim_start_matches('.');
+        Some((if first.is_extension { format!("({name})") } else { name.to_owned() }, value))
+    });
+    let groups = grouped(nested.collect(), true).into_iter();
+    groups.flat_map(|(name, values)| values.into_iter().map(move |value| assignment(&name, value))).collect()
+}
+
+impl Constant {
+    fn of(option: &UninterpretedOption) -> Self {
+        if let Some(text) = &option.aggregate_value {
+            let mut tokens = tokens(text).chain(["}"]).peekable();
+            // The value of an undeclared option has not been checked, and may not be in text format.
+            let parsed = message(&mut tokens).filter(|_| tokens.next().is_none());
+            return parsed.unwrap_or_else(|| Self::Scalar(format!("{{ {text} }}")));
+        }
+
+        let text = (option.string_value.as_deref().map(quote))
+            .or_else(|| option.positive_int_value.map(|it| it.to_string()))
+            .or_else(|| option.negative_int_value.map(|it| it.to_string()))
+            .or_else(|| option.double_value.map(float));
+        Self::Scalar(text.unwrap_or_else(|| option.identifier_value().to_owned()))
+    }
+
+    /// A message takes several lines, and a key that it repeats becomes a list.
+    fn text(self, is_canonical: bool) -> String {
+        let field = |(name, mut values): (String, Vec<Self>)| {
+            if is_canonical || values.len() > 1 {
+                values = values.into_iter().flat_map(Self::into_elements).collect();
+            }
+            let value = if values.len() == 1 { values.remove(0) } else { Self::List(values) };
+            format!("{name}: {}", value.text(is_canonical))
+        };
+        match self {
+            Self::Scalar(text) => text,
+            Self::List(elements) => {
+                block('[', &Vec::from_iter(elements.into_iter().map(|it| it.text(is_canonical))), ']')
+            }
+            Self::Message(fields) | Self::Part(fields) => {
+                block('{', &Vec::from_iter(grouped(fields, is_canonical).into_iter().map(field)), '}')
+            }
+        }
+    }
+
+    fn into_elements(self) -> Vec<Self> {
+        if let Self::List(elements) = self { elements } else { vec![self] }
+    }
+}
+
+/// The values of each name, with the parts of a message joined.
+fn grouped(fields: Vec<(String, Constant)>, is_sorted: bool) -> Vec<(String, Vec<Constant>)> {
+    let mut groups = BTreeMap::<String, (usize, Vec<Constant>)>::new();
+    for (position, (name, value)) in fields.into_iter().enumerate() {
+        let (_, values) = groups.entry(name).or_insert((position, Vec::new()));
+        match (values.last_mut(), value) {
+            (Some(Constant::Message(earlier) | Constant::Part(earlier)), Constant::Part(more)) => {
+                earlier.extend(more)
+            }
+            (_, value) => values.push(value),
+        }
+    }
+
+    let mut groups = Vec::from_iter(groups);
+    if !is_sorted {
+        groups.sort_by_key(|(_, (position, _))| *position);
+    }
+    groups.into_iter().map(|(name, (_, values))| (name, values)).collect()
 }
 
 /// A floating-point literal. Infinity is written as an overflow, because the linker does not accept `inf` as an option.
@@ -110,12 +187,12 @@ fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Formats a message after its opening bracket.
-fn message<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<String> {
+/// Parses a message after its opening bracket.
+fn message<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<Constant> {
     let mut fields = Vec::new();
     loop {
         let name = match tokens.next()? {
-            "}" | ">" => return Some(block('{', &fields, '}')),
+            "}" | ">" => return Some(Constant::Message(fields)),
             "," | ";" => continue,
             "[" => {
                 let parts: Vec<_> = tokens.by_ref().take_while(|&it| it != "]").collect();
@@ -125,11 +202,11 @@ fn message<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<S
             name => super::is_identifier(name).then(|| name.to_owned())?,
         };
         tokens.next_if_eq(&":");
-        fields.push(format!("{name}: {}", value(tokens)?));
+        fields.push((name, value(tokens)?));
     }
 }
 
-fn value<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<String> {
+fn value<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<Constant> {
     let is_word =
         |token: &str| token.trim_start_matches('-').starts_with(|c: char| c.is_alphanumeric() || c == '_');
     match tokens.next()? {
@@ -140,16 +217,16 @@ fn value<'a>(tokens: &mut Peekable<impl Iterator<Item = &'a str>>) -> Option<Str
                 elements.push(value(tokens)?);
                 tokens.next_if_eq(&",");
             }
-            Some(block('[', &elements, ']'))
+            Some(Constant::List(elements))
         }
-        "-" => tokens.next().filter(|it| is_word(it)).map(|number| format!("-{number}")),
+        "-" => tokens.next().filter(|it| is_word(it)).map(|number| Constant::Scalar(format!("-{number}"))),
         first if first.starts_with('"') => {
             let parts =
                 [first].into_iter().chain(std::iter::from_fn(|| tokens.next_if(|it| it.starts_with('"'))));
             let bytes: Vec<u8> =
                 parts.flat_map(|it| unescape(it.get(1..it.len() - 1).unwrap_or_default())).collect();
-            Some(quote(&bytes))
+            Some(Constant::Scalar(quote(&bytes)))
         }
-        word => is_word(word).then(|| word.to_owned()),
+        word => is_word(word).then(|| Constant::Scalar(word.to_owned())),
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn message(schema: &Schema, message: &DynamicMessage) -> Result<Value
 }
 
 fn member(member: &Field, parent: &DynamicMessage) -> Result<Value, DataError> {
-    if let Some(descriptor) = parent.descriptor().get_field_by_name(&member.name) {
+    if let Some(descriptor) = super::names::field(&parent.descriptor(), &member.name) {
         return field(&member.schema, &descriptor, parent).map_err(|error| error.within(&member.name));
     }
     // The members of a oneof are fields of the same message.
@@ -104,7 +104,7 @@ fn element(schema: &Schema, kind: &Type, value: &Wire) -> Result<Value, DataErro
         (Wire::String(it), _) => it.as_str().into(),
         (Wire::Bytes(it), _) => Value::Bytes(it.clone()),
         (&Wire::EnumNumber(number), _) => match kind.as_enum().and_then(|it| it.get_value(number)) {
-            Some(it) => it.name().into(),
+            Some(it) => super::names::declared(it.name()).into(),
             None => Value::String(number.to_string().into()),
         },
         _ => Value::Int64(integer(value).ok_or_else(mismatch)?),

@@ -89,7 +89,8 @@ fn member(
     }
     let descriptor = message.descriptor();
     let is_oneof = schema.and_then(Schema::name).is_some_and(|name| name.starts_with(UNION));
-    match descriptor.get_field_by_name(name).or_else(|| descriptor.get_field_by_name(&scrubbed(name))) {
+    match super::names::field(&descriptor, name).or_else(|| super::names::field(&descriptor, &scrubbed(name)))
+    {
         _ if is_oneof => members(message, schema, value),
         Some(field) => put(message, &field, schema, value),
         None => Err(DataError::new(format!("the message {} has no such field", descriptor.full_name()))),
@@ -171,7 +172,7 @@ fn element(kind: &Type, schema: Option<&Schema>, value: &Value) -> Result<Wire, 
         (Type::String, Value::String(it)) => Wire::String(it.to_string()),
         (Type::Bytes, Value::Bytes(it)) => Wire::Bytes(it.clone()),
         (Type::Enum(it), Value::String(name)) => {
-            let number = it.get_value_by_name(name).map(|it| it.number()).or_else(|| name.parse().ok());
+            let number = super::names::value(it, name).map(|it| it.number()).or_else(|| name.parse().ok());
             let unknown =
                 || DataError::new(format!("'{name}' is not a value of the enum {}", it.full_name()));
             Wire::EnumNumber(number.ok_or_else(unknown)?)

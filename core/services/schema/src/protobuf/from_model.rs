@@ -46,7 +46,7 @@ pub(crate) fn from_model(schema: &Schema, options: &ModelOptions) -> Result<Stri
         message_type: vec![message],
         ..Default::default()
     };
-    Ok(print::file(&file, Order::Written))
+    Ok(print::file(&file, Order::Written, print::Entries::AsMaps))
 }
 
 /// A valid identifier for any name.

@@ -105,7 +105,7 @@ impl Writer<'_> {
             Value::Bytes(it) => self.put(&STANDARD.encode(it)),
             Value::EnumNumber(number) => match kind.as_enum().and_then(|it| it.get_value(*number)) {
                 Some(it) if it.parent_enum().full_name() == "google.protobuf.NullValue" => self.put(&()),
-                Some(it) => self.put(it.name()),
+                Some(it) => self.put(super::names::declared(it.name())),
                 None => self.put(number),
             },
             Value::Message(it) => self.message(it),

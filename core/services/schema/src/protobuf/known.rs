@@ -7,6 +7,28 @@ pub(super) const META: &str = "confluent/meta.proto";
 /// The prefixes of the known types.
 pub(super) const PACKAGES: [&str; 3] = ["confluent.type.", "google.protobuf.", "google.type."];
 
+/// The known file that would declare a type.
+pub(super) fn file_of(full_name: &str) -> Option<String> {
+    let (package, name) =
+        PACKAGES.iter().find_map(|package| Some((package, full_name.strip_prefix(package)?)))?;
+    let stem = match name.split('.').next()? {
+        "Value" | "ListValue" | "NullValue" => "struct",
+        "FieldMask" => "field_mask",
+        "SourceContext" => "source_context",
+        "CalendarPeriod" => "calendar_period",
+        "LocalizedText" => "localized_text",
+        "PhoneNumber" => "phone_number",
+        "PostalAddress" => "postal_address",
+        "TimeZone" => "datetime",
+        "Enum" | "EnumValue" | "Field" | "Option" | "Syntax" => "type",
+        "Method" | "Mixin" => "api",
+        name if name.ends_with("Value") => "wrappers",
+        name if name.ends_with("Options") || name.contains("Descriptor") => "descriptor",
+        name => name,
+    };
+    Some(format!("{}{}.proto", package.replace('.', "/"), stem.to_ascii_lowercase()))
+}
+
 /// A file below `google/protobuf/`.
 pub(super) fn standard(path: &str) -> Option<FileDescriptorProto> {
     let file = GoogleFileResolver::new().open_file(path).ok()?;

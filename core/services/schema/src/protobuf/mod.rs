@@ -11,9 +11,11 @@ mod constant;
 mod decode;
 mod encode;
 mod from_model;
+mod indexes;
 mod json;
 mod known;
 mod link;
+mod names;
 mod options;
 #[cfg(test)]
 mod pairs;
@@ -28,25 +30,32 @@ use std::sync::{Arc, OnceLock};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use prost_reflect::{FileDescriptor, MessageDescriptor};
+use prost_reflect::FileDescriptor;
 use prost_types::FileDescriptorProto;
 
 pub(crate) use from_model::from_model;
-use link::Imports;
-use print::Order;
+use indexes::Counting;
+use link::{Imports, Leniency};
+use print::{Entries, Order};
 
-use crate::{Codec, Incompatibility, Reference, SchemaError, SchemaErrorKind, definition, limits};
+use crate::{
+    Codec, Incompatibility, Meaning, Reference, SchemaError, SchemaErrorKind, Validation, definition, limits,
+};
 
 /// With more references than this, the linked form is kept only once it is needed. Otherwise a chain of references would take
 /// quadratic memory, because each linked form contains all its imports.
 const REFERENCES_KEPT_LINKED: usize = 8;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Parsed {
     source: Arc<FileDescriptorProto>,
     imports: Imports,
     text: String,
     linked: OnceLock<FileDescriptor>,
+    leniency: Leniency,
+    /// Why the file cannot be linked without leniency.
+    objection: Option<SchemaError>,
+    counting: Counting,
 }
 
 impl Parsed {
@@ -69,15 +78,35 @@ impl Parsed {
     fn from_text(text: &str, imports: Imports) -> Result<Self, SchemaError> {
         let (mut source, lines) = source::parse(text)?;
         check::file(&mut source).map_err(|problem| lines.locate(problem))?;
-        let file = link::source(&source, &imports).map_err(|problem| lines.locate(problem))?;
-        let text = print::file(&source, Order::Written);
+        let (file, leniency, objection) =
+            link::leniently(|leniency| link::source(&source, &imports, leniency))
+                .map_err(|problem| lines.locate(problem))?;
+        let objection = objection.map(|problem| lines.locate(problem));
+
+        let text = print::file(&source, Order::Written, Entries::AsMaps);
         if text.len() > limits::SCHEMA_BYTES {
             let (size, limit) = (text.len(), limits::SCHEMA_BYTES);
             let message = format!("the schema has {size} bytes when it is formatted; the limit is {limit}");
             return Err(SchemaError::new(SchemaErrorKind::TooLarge, message));
         }
         let linked = if imports.len() <= REFERENCES_KEPT_LINKED { file.into() } else { OnceLock::new() };
-        Ok(Self { source: Arc::new(source), imports, text, linked })
+        Ok(Self {
+            source: Arc::new(source),
+            imports,
+            text,
+            linked,
+            leniency,
+            objection,
+            counting: Counting::Declared,
+        })
+    }
+
+    pub(crate) fn with_compiled_indexes(&self) -> Self {
+        Self { counting: Counting::Compiled, ..self.clone() }
+    }
+
+    pub(crate) fn validate(&self, level: Validation) -> Result<(), SchemaError> {
+        self.objection.clone().filter(|_| level == Validation::Strict).map_or(Ok(()), Err)
     }
 
     pub(crate) fn text(&self) -> String {
@@ -85,12 +114,29 @@ impl Parsed {
     }
 
     pub(crate) fn normalized(&self) -> String {
-        let (resolved, _) = options::resolved_source(self.linked(), &self.source);
-        print::file(&resolved, Order::Sorted)
+        let mut resolved = self.resolved();
+        if indexes::depend_on_entries(&self.source.message_type) {
+            source::unmark_map_entries(&mut resolved.message_type, &self.source.message_type);
+        }
+        print::file(&resolved, Order::Sorted, Entries::AsMaps)
+    }
+
+    pub(crate) fn meaning(&self) -> Meaning {
+        let resolved = self.resolved();
+        Meaning {
+            resolved: print::file(&resolved, Order::SortedExceptMembers, Entries::AsMaps),
+            normalized: print::file(&resolved, Order::Sorted, Entries::AsMaps),
+            indexes: self.counting.outline(&self.source.message_type),
+            declares_map_entries: indexes::declares_entries(&self.source.message_type),
+        }
+    }
+
+    pub(crate) fn without_extensions(&self) -> String {
+        print::file(&source::without_extensions(&self.source), Order::Written, Entries::AsMaps)
     }
 
     pub(crate) fn serialized(&self) -> String {
-        STANDARD.encode(link::serialize(self.linked(), &self.source))
+        STANDARD.encode(link::serialize(self.linked(), &self.source, self.counting))
     }
 
     pub(crate) fn name(&self) -> Option<String> {
@@ -103,32 +149,38 @@ impl Parsed {
 
     pub(crate) fn codec(&self, indexes: &[u32]) -> Result<Arc<dyn Codec>, SchemaError> {
         let indexes = if indexes.is_empty() { &[0] } else { indexes };
-        // Most clients count the entry types of maps. Java does not if it has the schema as text.
-        let counted = self.message(indexes, true).filter(|message| !message.is_map_entry());
-        let message = counted.or_else(|| self.message(indexes, false)).ok_or_else(|| {
+        let message = self
+            .message_name(indexes)
+            .and_then(|name| self.linked().parent_pool().get_message_by_name(&name));
+        let message = message.ok_or_else(|| {
             SchemaError::invalid(format!("the schema has no message with the indexes {indexes:?}"))
         })?;
         Ok(Arc::new(codec::MessageCodec::new(message)))
     }
 
-    pub(crate) fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
-        let (file, name) = (self.linked(), name.strip_prefix('.').unwrap_or(name));
-        let message = [name.to_owned(), qualify(file.package_name(), name)]
-            .iter()
-            .filter_map(|name| file.parent_pool().get_message_by_name(name))
-            .find(|message| message.parent_file() == *file && !message.is_map_entry())?;
-        message.path().iter().skip(1).step_by(2).map(|&index| u32::try_from(index).ok()).collect()
+    pub(crate) fn message_name(&self, indexes: &[u32]) -> Option<String> {
+        let name = |counting: Counting| counting.name(&self.source.message_type, indexes);
+        // Java counts the declared messages, also for a schema with compiled indexes.
+        Some(qualify(self.source.package(), &name(self.counting).or_else(|| name(Counting::Declared))?))
     }
 
-    fn message(&self, indexes: &[u32], counts_entries: bool) -> Option<MessageDescriptor> {
-        let (&first, rest) = indexes.split_first()?;
-        rest.iter().try_fold(self.linked().messages().nth(first as usize)?, |parent, &index| {
-            parent.child_messages().filter(|it| counts_entries || !it.is_map_entry()).nth(index as usize)
-        })
+    pub(crate) fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
+        let name = name.strip_prefix('.').unwrap_or(name);
+        let relative = name.strip_prefix(self.source.package()).and_then(|rest| rest.strip_prefix('.'));
+        relative
+            .into_iter()
+            .chain([name])
+            .find_map(|name| self.counting.indexes(&self.source.message_type, name))
+    }
+
+    fn resolved(&self) -> FileDescriptorProto {
+        options::resolved_source(self.linked(), &self.source, self.leniency).0
     }
 
     fn linked(&self) -> &FileDescriptor {
-        let link = || link::source(&self.source, &self.imports).expect("the schema was linked before");
+        let link = || {
+            link::source(&self.source, &self.imports, self.leniency).expect("the schema was linked before")
+        };
         self.linked.get_or_init(link)
     }
 }

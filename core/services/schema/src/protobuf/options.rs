@@ -8,7 +8,8 @@ use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 
-use super::{camel_case, child, constant, link, qualify, tag, wire};
+use super::link::{self, Leniency};
+use super::{camel_case, child, constant, names, qualify, tag, wire};
 
 /// Receives the path of a declaration, the scope for its option names, and its options.
 type Visitor<'a> = dyn FnMut(&[i32], &str, &mut Vec<UninterpretedOption>) + 'a;
@@ -104,6 +105,15 @@ pub(super) fn is_meta(option: &UninterpretedOption) -> bool {
     })
 }
 
+/// Whether the option is an extension other than those of `confluent/meta.proto`.
+pub(super) fn is_custom(option: &UninterpretedOption) -> bool {
+    option.name.first().is_some_and(|part| part.is_extension) && !is_meta(option)
+}
+
+pub(super) fn is_map_entry(option: &UninterpretedOption) -> bool {
+    option.identifier_value() == "true" && name(option) == "map_entry"
+}
+
 /// Gives a custom option its full name. Returns false if no extension has that name.
 pub(super) fn resolve(
     option: &mut UninterpretedOption,
@@ -124,6 +134,7 @@ pub(super) fn resolve(
 pub(super) fn resolved_source(
     linked: &FileDescriptor,
     written: &FileDescriptorProto,
+    leniency: Leniency,
 ) -> (FileDescriptorProto, Option<String>) {
     let mut collected = Collected::default();
     match link::reflect(linked, &linked.encode_to_vec()) {
@@ -132,7 +143,7 @@ pub(super) fn resolved_source(
     }
     let is_declared = |name: &str| linked.parent_pool().get_extension_by_name(name).is_some();
     visit(&mut written.clone(), &mut |path, scope, options| {
-        options.retain_mut(|option| !resolve(option, scope, &is_declared));
+        options.retain_mut(|option| !(resolve(option, scope, &is_declared) && leniency.links(option)));
         collected.options.entry(path.to_vec()).or_default().append(options);
     });
     let mut file = FileDescriptorProto {
@@ -153,7 +164,9 @@ pub(super) fn aggregate(name: &str, is_extension: bool, fields: String) -> Unint
 }
 
 fn drop_default_json_names(fields: &mut [FieldDescriptorProto], nested: &mut [DescriptorProto]) {
-    for field in fields.iter_mut().filter(|field| field.json_name() == camel_case(field.name())) {
+    for field in
+        fields.iter_mut().filter(|field| field.json_name() == camel_case(names::declared(field.name())))
+    {
         field.json_name = None;
     }
     for message in nested {
@@ -213,7 +226,7 @@ impl Collected {
         let fields = message.fields().map(|(it, value)| {
             let kind = it.kind();
             let group = kind.as_message().filter(|_| it.is_group()).map(|group| group.name());
-            (group.unwrap_or(it.name()).to_owned(), false, it.kind(), value)
+            (group.unwrap_or(names::declared(it.name())).to_owned(), false, it.kind(), value)
         });
         let extensions =
             message.extensions().map(|(it, value)| (it.full_name().to_owned(), true, it.kind(), value));
@@ -242,7 +255,7 @@ impl Collected {
             Value::String(it) => constant::quote(it.as_bytes()),
             Value::Bytes(it) => constant::quote(it),
             Value::EnumNumber(number) => match kind.as_enum().and_then(|it| it.get_value(*number)) {
-                Some(value) => value.name().to_owned(),
+                Some(value) => names::declared(value.name()).to_owned(),
                 None => number.to_string(),
             },
             Value::Message(it) => format!("{{ {} }}", self.fields(it)),

@@ -1,7 +1,7 @@
 //! Prints the source form of a file in the layout of Confluent's registry.
 //!
-//! The one difference is that a nested message that was declared before a map field stays before it. The map's entry type is a
-//! nested message too, so moving it would change the message indexes in records.
+//! The one difference is that a nested message that was declared before a group stays before it. A group declares a message
+//! too, so moving it would change the message indexes in records.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,7 +11,7 @@ use prost_types::{
     ServiceDescriptorProto, UninterpretedOption,
 };
 
-use super::{camel_case, capitalized, constant, options, qualify, simple_name};
+use super::{camel_case, capitalized, constant, indexes, names, qualify, simple_name};
 
 const MAX_FIELD_NUMBER: i32 = 536_870_911;
 
@@ -20,6 +20,16 @@ pub(super) enum Order {
     Written,
     /// Imports, options, fields and ranges are sorted.
     Sorted,
+    /// The same, but fields and enum values keep their order, which is that of columns in Connect and SQL.
+    SortedExceptMembers,
+}
+
+/// How the messages with the flag `map_entry` are printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Entries {
+    AsMaps,
+    /// The sender of a descriptor counts them in its message indexes.
+    Declared,
 }
 
 /// Each kind of declaration has its own type of options.
@@ -29,8 +39,8 @@ macro_rules! options_of {
     };
 }
 
-pub(super) fn file(file: &FileDescriptorProto, order: Order) -> String {
-    let printer = Printer { order, is_proto3: file.syntax() == "proto3" };
+pub(super) fn file(file: &FileDescriptorProto, order: Order, entries: Entries) -> String {
+    let printer = Printer { order, entries, is_proto3: file.syntax() == "proto3" };
     let mut header = format!("syntax = \"{}\";\n", if printer.is_proto3 { "proto3" } else { "proto2" });
     if !file.package().is_empty() {
         header += &format!("package {};\n", file.package());
@@ -49,6 +59,7 @@ pub(super) fn file(file: &FileDescriptorProto, order: Order) -> String {
 
 struct Printer {
     order: Order,
+    entries: Entries,
     is_proto3: bool,
 }
 
@@ -57,7 +68,7 @@ struct Scope<'a> {
     name: &'a str,
     /// Messages that a field declares: groups and the entries of maps.
     implicit: BTreeMap<&'a str, &'a DescriptorProto>,
-    /// All messages in order, with `None` for the implicit ones.
+    /// The declared messages in order, with `None` for groups.
     remaining: VecDeque<Option<&'a DescriptorProto>>,
 }
 
@@ -73,8 +84,11 @@ impl<'a> Scope<'a> {
             declares(name, field, message).then_some((message.name(), message))
         });
         let implicit: BTreeMap<_, _> = declared.collect();
-        let remaining =
-            messages.iter().map(|it| Some(it).filter(|it| !implicit.contains_key(it.name()))).collect();
+        let remaining = messages
+            .iter()
+            .filter(|it| !(indexes::is_implied(it) && implicit.contains_key(it.name())))
+            .map(|it| Some(it).filter(|it| !implicit.contains_key(it.name())))
+            .collect();
         Self { name, implicit, remaining }
     }
 
@@ -91,7 +105,7 @@ fn declares(scope: &str, field: &FieldDescriptorProto, message: &DescriptorProto
     let is_plain = |it: &FieldDescriptorProto| options_of!(it).is_empty() && it.default_value.is_none();
     message.options.as_ref().is_some_and(|it| it.map_entry() && it.uninterpreted_option.is_empty())
         && (field.label(), field.extendee.is_none(), field.oneof_index) == (Label::Repeated, true, None)
-        && message.name() == capitalized(&camel_case(field.name())) + "Entry"
+        && message.name() == capitalized(&camel_case(names::declared(field.name()))) + "Entry"
         && [message.name(), &format!(".{}", qualify(scope, message.name()))].contains(&field.type_name())
         && message.field.iter().all(is_plain)
         && message.nested_type.is_empty()
@@ -132,19 +146,24 @@ impl Printer {
 
     fn body(&self, scope: &str, message: &DescriptorProto) -> String {
         let name = qualify(scope, message.name());
-        let mut scope =
-            Scope::new(&name, &message.nested_type, message.field.iter().chain(&message.extension));
+        let may_declare =
+            |field: &&FieldDescriptorProto| self.entries == Entries::AsMaps || field.r#type() == Type::Group;
+        let mut scope = Scope::new(
+            &name,
+            &message.nested_type,
+            message.field.iter().chain(&message.extension).filter(may_declare),
+        );
         let mut options = self.statements(options_of!(message));
         if message.options.as_ref().is_some_and(|options| options.map_entry()) {
             options += "option map_entry = true;\n";
         }
         let mut oneofs: BTreeMap<Option<usize>, Vec<_>> = BTreeMap::new();
-        for field in self.sorted(&message.field, |field| field.number()) {
+        for field in self.members(&message.field, |field| field.number()) {
             let oneof = field.oneof_index.filter(|_| !field.proto3_optional());
             oneofs.entry(oneof.and_then(|at| usize::try_from(at).ok())).or_default().push(field);
         }
         let fields = self.fields(&mut scope, &oneofs.remove(&None).unwrap_or_default());
-        let oneofs = self.sorted(oneofs, |(_, members)| members[0].number()).into_iter().filter_map(
+        let oneofs = self.members(oneofs, |(_, members)| members[0].number()).into_iter().filter_map(
             |(at, members)| {
                 let oneof = message.oneof_decl.get(at?)?;
                 let members = members.iter().map(|field| self.field(&scope, field)).collect();
@@ -170,7 +189,7 @@ impl Printer {
     fn fields(&self, scope: &mut Scope<'_>, fields: &[&FieldDescriptorProto]) -> String {
         let mut out = String::new();
         for field in fields {
-            if scope.declared_by(field).is_some() {
+            if field.r#type() == Type::Group {
                 while let Some(Some(earlier)) = scope.remaining.pop_front() {
                     out += &self.message(scope.name, earlier);
                 }
@@ -193,7 +212,8 @@ impl Printer {
         let json_name =
             field.json_name.as_ref().map(|it| format!("json_name = {}", constant::quote(it.as_bytes())));
         let options = self.assignments(options_of!(field)).into_iter().chain(default).chain(json_name);
-        let (name, number, options) = (field.name(), field.number(), brackets(options.collect()));
+        let (name, number, options) =
+            (names::declared(field.name()), field.number(), brackets(options.collect()));
         match scope.declared_by(field) {
             Some(group) if field.r#type() == Type::Group => {
                 format!("{label}group {} = {number}{options} {}", group.name(), self.body(scope.name, group))
@@ -219,11 +239,11 @@ impl Printer {
         let reserved = it.reserved_range.iter().map(|range| (range.start(), range.end()));
         let reserved = self.reserved(reserved, i32::MAX, &it.reserved_name);
         // The first value is the default, so it stays first.
-        let values = self.sorted(it.value.iter().enumerate(), |(at, value)| (*at > 0, value.number()));
+        let values = self.members(it.value.iter().enumerate(), |(at, value)| (*at > 0, value.number()));
         let values = values.into_iter().map(|(_, value)| {
             format!(
                 "{} = {}{};\n",
-                value.name(),
+                names::declared(value.name()),
                 value.number(),
                 brackets(self.assignments(options_of!(value)))
             )
@@ -264,13 +284,16 @@ impl Printer {
     }
 
     fn assignments(&self, options: &[UninterpretedOption]) -> Vec<String> {
-        let options = self.sorted(options, |it| options::name(it));
-        options.into_iter().map(|it| format!("{} = {}", options::name(it), constant::option(it))).collect()
+        constant::assignments(options, self.order != Order::Written)
+    }
+
+    fn members<T, K: Ord>(&self, items: impl IntoIterator<Item = T>, key: impl FnMut(&T) -> K) -> Vec<T> {
+        if self.order == Order::Sorted { self.sorted(items, key) } else { items.into_iter().collect() }
     }
 
     fn sorted<T, K: Ord>(&self, items: impl IntoIterator<Item = T>, key: impl FnMut(&T) -> K) -> Vec<T> {
         let mut items: Vec<T> = items.into_iter().collect();
-        if self.order == Order::Sorted {
+        if self.order != Order::Written {
             items.sort_by_cached_key(key);
         }
         items

@@ -7,8 +7,8 @@ use prost_types::source_code_info::Location;
 use prost_types::{DescriptorProto, FileDescriptorProto};
 
 use super::link::{self, Imports};
-use super::print::{self, Order};
-use super::{Problem, check, options};
+use super::print::{self, Entries, Order};
+use super::{Problem, check, indexes, options};
 use crate::{SchemaError, SchemaErrorKind, limits};
 
 /// The ranges of one `extensions` statement with options. The parser copies the options for each range.
@@ -34,13 +34,14 @@ pub(super) fn parse(text: &str) -> Result<(FileDescriptorProto, Lines), SchemaEr
     if text.trim().is_empty() {
         return Err(SchemaError::invalid("the schema is empty"));
     }
+    // Confluent's registry prints this character without an escape.
+    let text = &text.replace('\0', "\\000");
     check_brackets(text)?;
     let mut file = protox_parse::parse(link::MAIN, text).map_err(|error| {
         let offset = error.span().map_or(text.trim_end().len(), |span| span.start);
         SchemaError::invalid(error.to_string()).at_line(line_at(text, offset))
     })?;
     let lines = Lines(file.source_code_info.take().map(|info| info.location).unwrap_or_default());
-    file.message_type.iter_mut().for_each(mark_map_entries);
     Ok((file, lines))
 }
 
@@ -66,10 +67,16 @@ pub(super) fn descriptor_to_text(base64: &str, imports: &Imports) -> Result<Stri
         return Err(SchemaError::invalid("the descriptor has uninterpreted options; send the .proto text"));
     }
     check::file(&mut file).map_err(|problem| problem.error)?;
-    let linked = link::descriptor(&file, &bytes, imports).map_err(|problem| problem.error)?;
-    match options::resolved_source(&linked, &file) {
-        (source, None) => Ok(print::file(&source, Order::Written)),
-        (_, Some(unknown)) => Err(SchemaError::invalid(format!(
+    let (linked, leniency, _) =
+        link::leniently(|leniency| link::descriptor(&file, &bytes, imports, leniency))
+            .map_err(|problem| problem.error)?;
+    let lacks_import =
+        file.dependency.iter().any(|path| linked.parent_pool().get_file_by_name(path).is_none());
+    let (source, unknown) = options::resolved_source(&linked, &file, leniency);
+    // Without its import, the name of an option is not known.
+    match unknown.filter(|_| !lacks_import) {
+        None => Ok(print::file(&source, Order::Written, Entries::Declared)),
+        Some(unknown) => Err(SchemaError::invalid(format!(
             "the descriptor has an option that none of its imports declares: {unknown}"
         ))),
     }
@@ -126,14 +133,37 @@ fn line_at(text: &str, offset: usize) -> usize {
     1 + text.bytes().take(offset).filter(|&byte| byte == b'\n').count()
 }
 
-/// Gives an entry type that is written out, as other registries print it, the form that `map<K, V>` has.
-fn mark_map_entries(message: &mut DescriptorProto) {
-    if let Some(options) = &mut message.options {
-        let is_mark = |it: &_| options::name(it) == "map_entry" && it.identifier_value() == "true";
-        if let Some(at) = options.uninterpreted_option.iter().position(is_mark) {
-            options.uninterpreted_option.remove(at);
-            options.map_entry = Some(true);
+/// A file without extensions and custom options, other than those of `confluent/meta.proto`.
+pub(super) fn without_extensions(source: &FileDescriptorProto) -> FileDescriptorProto {
+    fn clear(message: &mut DescriptorProto) {
+        message.extension.clear();
+        message.extension_range.clear();
+        message.nested_type.iter_mut().for_each(clear);
+    }
+
+    let mut file = FileDescriptorProto { extension: Vec::new(), ..source.clone() };
+    file.message_type.iter_mut().for_each(clear);
+    options::visit(&mut file, &mut |_, _, all| all.retain(|option| !options::is_custom(option)));
+    file
+}
+
+/// Reverts [`mark_map_entries`] in another form of the `sources`.
+pub(super) fn unmark_map_entries(messages: &mut [DescriptorProto], sources: &[DescriptorProto]) {
+    for (message, source) in messages.iter_mut().zip(sources) {
+        if indexes::is_declared_entry(source) {
+            message.options.clone_from(&source.options);
         }
+        unmark_map_entries(&mut message.nested_type, &source.nested_type);
+    }
+}
+
+/// Gives an entry type that is written out the form that `map<K, V>` has.
+pub(super) fn mark_map_entries(message: &mut DescriptorProto) {
+    if let Some(own) = &mut message.options
+        && let Some(at) = own.uninterpreted_option.iter().position(options::is_map_entry)
+    {
+        own.uninterpreted_option.remove(at);
+        own.map_entry = Some(true);
     }
     message.nested_type.iter_mut().for_each(mark_map_entries);
 }

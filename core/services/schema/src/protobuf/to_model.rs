@@ -9,6 +9,7 @@ use prost::Message as _;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind as Type, MessageDescriptor, OneofDescriptor};
 
 use super::compatibility::{oneof_of, oneofs};
+use super::names;
 use super::{print, wire};
 use crate::{Field, Kind, Schema, SchemaError, limits};
 
@@ -145,7 +146,7 @@ impl Converter {
         let declared =
             message.descriptor_proto().field.iter().filter_map(|it| message.get_field_by_name(it.name()));
         for field in declared.filter(|field| oneof_of(field).is_none()) {
-            fields.push(Field::new(field.name(), self.field(&field)?));
+            fields.push(Field::new(names::declared(field.name()), self.field(&field)?));
         }
         let mut names = BTreeSet::new();
         if let Some(Field { name, .. }) = fields.iter().find(|field| !names.insert(&field.name)) {
@@ -155,7 +156,8 @@ impl Converter {
     }
 
     fn oneof(&mut self, oneof: &OneofDescriptor) -> Result<Schema, SchemaError> {
-        let members = oneof.fields().map(|member| Ok(Field::new(member.name(), self.field(&member)?)));
+        let members =
+            oneof.fields().map(|member| Ok(Field::new(names::declared(member.name()), self.field(&member)?)));
         let members = members.collect::<Result<_, SchemaError>>()?;
         Ok(Schema::optional(Kind::Struct(members)).with_name(Some(format!("{UNION}{}", oneof.name()).into())))
     }
@@ -187,8 +189,9 @@ impl Converter {
         let kind = match field.kind() {
             Type::Message(message) => return self.message(&message, meta),
             Type::Enum(it) => {
-                let values =
-                    it.values().map(|value| (format!("{ENUM}.{}", value.name()), value.number().to_string()));
+                let values = it.values().map(|value| {
+                    (format!("{ENUM}.{}", names::declared(value.name())), value.number().to_string())
+                });
                 let parameters = [(ENUM.to_owned(), it.name().to_owned())].into_iter().chain(values);
                 let parameters: Vec<_> = parameters.map(|(key, value)| (key.into(), value.into())).collect();
                 self.size += parameters.len();

@@ -158,7 +158,7 @@ fn read_registered(reader: &Reader, payload: &[u8]) -> Option<(Candidate, String
     let language = Some(reader.definition.format());
     let kind = FormatKind::ALL.iter().find(|kind| kind.language() == language)?;
     let mut out = Vec::new();
-    reader.codec.to_json(payload, &mut out).ok()?;
+    reader.codec.to_json_with(payload, klamm_schema::BranchNames::Nowhere, &mut out).ok()?;
     Some((Candidate::Registered(*kind), String::from_utf8(out).ok()?))
 }
 

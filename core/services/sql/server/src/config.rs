@@ -233,6 +233,7 @@ impl Config {
         let number = |name: &str| settings.number(name).map(|value| value.clamp(-1, i32::MAX.into()));
         let mut thread = self.thread.clone();
         thread.application_id = application_id;
+        crate::client_settings::apply(settings, &mut thread);
         thread.commit_interval_ms = number("commit.interval.ms").map(|value| value as u32);
         thread.max_task_idle_ms = number("max.task.idle.ms").unwrap_or(0);
         if let Some(bytes) = number("statestore.cache.max.bytes").or(number("cache.max.bytes.buffering")) {

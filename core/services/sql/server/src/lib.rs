@@ -15,6 +15,7 @@
 
 #![forbid(unsafe_code)]
 
+mod client_settings;
 mod config;
 mod endpoints;
 mod error;

@@ -228,7 +228,7 @@ impl Server {
         }
         self.take_answers(cx);
         let node = &mut self.node;
-        node.has_news |= node.queries.advance(cx, &node.config)?;
+        node.has_news |= node.queries.advance(cx, &node.config, &node.log.state.settings)?;
         while let Some(entry) = node.queries.take_log_entry() {
             node.log_entry(cx, entry.into());
         }

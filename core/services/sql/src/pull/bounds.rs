@@ -10,7 +10,7 @@ use klamm_sql_syntax::{CompareOp, Expr, ExprKind, Literal, LogicalOp, SqlType};
 use klamm_streams_core::SerdeContext;
 
 use super::{PullQuery, StoreRead, TableRead};
-use crate::catalog::{Column, KeyWindow, WINDOWEND, WINDOWSTART};
+use crate::catalog::{Column, KeyWindow, Source, WINDOWEND, WINDOWSTART};
 use crate::query::{KeyEncoding, with_compiler};
 use crate::run::Key;
 use crate::statement::Facts;
@@ -42,6 +42,33 @@ pub(super) fn narrow(
     };
     if let Some(window) = query.source.window {
         (read.from_ms, read.to_ms) = window_range(window, &comparisons);
+    }
+}
+
+/// Whether the table has one key column, and each alternative of the condition compares it with a constant.
+pub(super) fn compares_only_key(condition: &Expr, table: &Source) -> bool {
+    let is_key = |expr: &Expr| {
+        table.key_columns().map(|key| Some(&*key.name)).eq([expr.as_column().map(|(_, name)| name)])
+    };
+    let is_constant = |expr: &Expr| expr.descendants().all(|part| part.as_column().is_none());
+    match &condition.kind {
+        ExprKind::Logical { op: LogicalOp::And, operands } => {
+            operands.iter().any(|it| compares_only_key(it, table))
+        }
+        ExprKind::Logical { op: LogicalOp::Or, operands } => {
+            operands.iter().all(|it| compares_only_key(it, table))
+        }
+        ExprKind::Compare {
+            op:
+                CompareOp::Equal
+                | CompareOp::Less
+                | CompareOp::LessOrEqual
+                | CompareOp::Greater
+                | CompareOp::GreaterOrEqual,
+            left,
+            right,
+        } => (is_key(left) && is_constant(right)) || (is_key(right) && is_constant(left)),
+        _ => false,
     }
 }
 

@@ -106,6 +106,15 @@ impl PullQuery {
         &self.plan.columns
     }
 
+    /// The same for the header of a response, in which the bounds of a table's windows belong to the key.
+    #[doc(hidden)]
+    pub fn header_columns(&self) -> Vec<Column> {
+        let mut columns = self.plan.columns.clone();
+        let keys = columns.iter_mut().zip(&self.plan.key_parts).filter(|(_, part)| part.is_some());
+        keys.for_each(|(column, _)| column.role = Role::Key);
+        columns
+    }
+
     /// For [`PullInput::Stream`]: a topology without state that writes the matching records to `topic`.
     ///
     /// # Errors
@@ -178,7 +187,9 @@ impl PullQuery {
         {
             bounds::narrow(&mut read, filter, self, maintainer.root.partitioning.as_ref(), facts);
         }
-        if read.reads.iter().any(|read| read.key.is_none()) {
+        let is_range =
+            select.filter.as_ref().is_some_and(|filter| bounds::compares_only_key(filter, &self.source));
+        if !is_range && read.reads.iter().any(|read| read.key.is_none()) {
             self.settings.require(SCAN_ENABLED, "A pull query that scans a table")?;
         }
         (self.input, self.maintainer) = (PullInput::Table(read), Some(Arc::new(maintainer)));

@@ -59,6 +59,15 @@ pub(crate) fn plan(
     purpose: Purpose<'_>,
     settings: &Settings,
 ) -> Result<QueryPlan, SqlError> {
+    let is_one_group = matches!(purpose, Purpose::Push)
+        && query.group_by.is_empty()
+        && !calls(query.expressions(), FunctionKind::Aggregate)?.is_empty();
+    if is_one_group {
+        let mut grouped = query.clone();
+        grouped.group_by.push(Expr::literal(Literal::Integer(1)));
+        return plan(&grouped, sources, purpose, settings);
+    }
+
     clauses::check(query, sources, purpose, settings)?;
     let mut names = Names::new(query, sources)?;
     let conditions = Conditions::new(&query.joins, &names)?;

@@ -138,10 +138,10 @@ pub(crate) enum Step {
     Keep(Compiled),
     /// Drops the records that have no row.
     RequireRow,
-    /// Replaces the key. With `key_width`, the expressions only read the old key, and are evaluated on it.
+    /// Replaces the key. An expression with `true` reads only the old key, which has `key_width` values, and is evaluated on it.
     Rekey {
-        parts: Vec<Compiled>,
-        key_width: Option<usize>,
+        parts: Vec<(Compiled, bool)>,
+        key_width: usize,
     },
     /// Removes a key whose only value is NULL.
     NullJoinKey,

@@ -80,21 +80,18 @@ impl Rows {
             let error = SqlError::at(first.span, "Repartitioning of windowed sources is not supported");
             return Err(error.with_hint("Use the key column of the source."));
         }
-        let mut columns = exprs.iter().flat_map(Expr::descendants).filter(|part| part.as_column().is_some());
-        let reads_key = columns.all(|column| self.key.position(column).is_some());
-        let scope = if reads_key { &self.key } else { &self.shape };
         let (mut parts, mut key) = (Vec::new(), Shape::default());
         for expr in exprs {
+            let mut columns = expr.descendants().filter(|part| part.as_column().is_some());
+            let reads_key = columns.all(|column| self.key.position(column).is_some());
+            let scope = if reads_key { &self.key } else { &self.shape };
             let (compiled, ty) = scope.compile(compiler, expr)?;
             check_key_type(expr, &ty)?;
-            parts.push(compiled);
+            parts.push((compiled, reads_key));
             key.push(expr.clone(), ty);
         }
         let description = if exprs.is_empty() { "NULL".to_owned() } else { list(exprs) };
-        self.node.push(
-            Step::Rekey { parts, key_width: reads_key.then(|| self.key.len()) },
-            format!("REKEY {description}"),
-        );
+        self.node.push(Step::Rekey { parts, key_width: self.key.len() }, format!("REKEY {description}"));
         self.node.partitioning = None;
         self.node.window = None;
         self.key = key;

@@ -83,6 +83,10 @@ impl<'a> Expansion<'a> {
                 Some((Some(alias), name)) if names.is_join() => format!("{alias}_{name}"),
                 // The key of the record has the window.
                 Some((_, name)) if self.is_stored && is_window_bound(name) => continue,
+                // A pseudo column of PARTITION BY.
+                Some((_, name)) if self.is_stored && RESERVED_NAMES.contains(&name) => {
+                    self.generate("KSQL_COL", true)
+                }
                 _ => self.default_name(&expr),
             };
             self.add(name, Expr { span, ..expr })?;

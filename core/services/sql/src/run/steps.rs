@@ -150,17 +150,19 @@ fn project(
 }
 
 fn rekey(
-    parts: &[Compiled],
-    key_width: Option<usize>,
+    parts: &[(Compiled, bool)],
+    key_width: usize,
     host: &mut dyn Host,
     budget: &Budget,
     record: &mut Record<Key, Row>,
 ) {
+    let needs_key = parts.iter().any(|(_, reads_key)| *reads_key);
     let old_key =
-        key_width.map(|width| record.key.take().map_or_else(|| vec![Value::Null; width], |key| key.values));
-    let input = old_key.as_ref().or(record.value.as_ref());
-    let values =
-        parts.iter().map(|part| input.map_or(Value::Null, |input| part.eval_within(input, budget, host)));
+        needs_key.then(|| record.key.take().map_or_else(|| vec![Value::Null; key_width], |key| key.values));
+    let values = parts.iter().map(|(part, reads_key)| {
+        let input = if *reads_key { &old_key } else { &record.value };
+        input.as_ref().map_or(Value::Null, |input| part.eval_within(input, budget, host))
+    });
     record.key = Some(Key::new(values.collect()));
 }
 

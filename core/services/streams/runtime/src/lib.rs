@@ -27,6 +27,7 @@ mod member;
 mod metrics;
 mod pace;
 mod query;
+mod rejected;
 mod replica;
 mod restorer;
 mod router;

@@ -30,6 +30,7 @@ pub(crate) struct Shared {
     pub(crate) topics: Topics,
     pub(crate) schemas: Schemas,
     pub(crate) is_paused: bool,
+    pub(crate) rejected: crate::rejected::Rejected,
     pub(crate) counters: Counters,
     pub(crate) queries: Queries,
     /// Input offsets that were found beyond the end of their partition, and since when.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use klamm_client::group::streams::{Endpoint, EndpointPartitions};
 use klamm_client::partitioner::partition_for_key;
+use klamm_client::producer::Rejections;
 use klamm_common::types::TopicPartition;
 use klamm_service::{Backoff, Cx, Event, Input, Metrics, Str, Timestamp, earliest, isolate};
 use klamm_streams_core::{Plan, Task, Topology};
@@ -91,6 +92,7 @@ impl StreamThread {
         config.check()?;
         let plan = topology.plan(&config.application_id);
         let shared = Shared {
+            rejected: Default::default(),
             schemas: Schemas::new(&config, &plan)?,
             topics: Topics::new(cx, &config, &plan).map_err(|error| error.to_string())?,
             index: cx.instance.task,
@@ -212,6 +214,34 @@ impl StreamThread {
     pub fn set_paused<C>(&mut self, cx: &mut Cx<'_, C>, is_paused: bool) {
         self.shared.is_paused = is_paused;
         self.advance(cx);
+    }
+
+    /// Lets the thread survive an output record that cannot be written: it skips the record, or else holds it and waits. A transaction
+    /// cannot wait, so under exactly-once the thread then fails. Both settings may change while a record is held.
+    #[doc(hidden)]
+    pub fn survive_rejections<C>(&mut self, cx: &mut Cx<'_, C>, skips: bool, max_request_size: usize) {
+        let Shared { config, rejected, .. } = &mut self.shared;
+        let policy = match (skips, config.is_transactional()) {
+            (true, _) => Rejections::FailRecord,
+            (false, true) => Rejections::FailBatch,
+            (false, false) => Rejections::HoldRecord,
+        };
+        if (rejected.policy, config.producer.max_request_size) != (policy, max_request_size) {
+            (rejected.policy, config.producer.max_request_size) = (policy, max_request_size);
+            self.advance(cx);
+        }
+    }
+
+    /// Why the record that the thread holds cannot be written.
+    #[doc(hidden)]
+    pub fn held_record(&self) -> Option<String> {
+        self.session.as_ref()?.held_record()
+    }
+
+    /// The topic and the reason of each record that was skipped since the last call.
+    #[doc(hidden)]
+    pub fn take_skipped(&mut self) -> Vec<(Str, String)> {
+        std::mem::take(&mut self.shared.rejected.skipped)
     }
 
     /// The numbers of records that it has read and written.

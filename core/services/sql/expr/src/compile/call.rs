@@ -117,7 +117,8 @@ impl<'a> Checker<'a> {
             if let Some(ty) =
                 arg.ty.as_ref().map(|ty| widened(param, ty)).or_else(|| chosen.instantiate(param))
             {
-                arg = arg.convert(&ty, Rules::Widen)?;
+                let rules = if arg.ty == Some(SqlType::String) { Rules::Assign } else { Rules::Widen };
+                arg = arg.convert(&ty, rules)?;
             }
             let is_literal = matches!(expr.kind, ExprKind::Literal(_) | ExprKind::IntervalUnit(_));
             call.constants.push(arg.constant().filter(|_| is_literal).cloned());

@@ -30,9 +30,9 @@ pub(crate) struct Match<'a> {
 
 /// The best overload, by the rules that [`Signature`] describes.
 pub(crate) fn resolve<'a>(function: &'a Function, args: &[ArgType]) -> Result<Match<'a>, SqlError> {
-    for widens in [false, true] {
+    for (widens, parses) in [(false, false), (true, false), (true, true)] {
         let mut matches: Vec<_> =
-            function.overloads.iter().filter_map(|it| Match::new(it, args, widens)).collect();
+            function.overloads.iter().filter_map(|it| Match::new(it, args, widens, parses)).collect();
         matches.sort_by_key(Match::rank);
         if let Some(best) = matches.pop() {
             if matches.last().is_some_and(|second| second.rank() == best.rank()) {
@@ -61,12 +61,17 @@ fn listed(args: &[ArgType]) -> String {
 }
 
 impl<'a> Match<'a> {
-    fn new(overload: &'a Overload, args: &[ArgType], widens: bool) -> Option<Self> {
+    /// With `parses`, a string also fits a date, a time, a timestamp or bytes.
+    fn new(overload: &'a Overload, args: &[ArgType], widens: bool, parses: bool) -> Option<Self> {
         let params = expand(&overload.signature, args.len())?;
         let mut candidate = Self { overload, params: Vec::new(), variables: BTreeMap::new() };
         let accepts_all = params.iter().zip(args).all(|(param, arg)| match (param, arg) {
             (ParamType::Lambda(params, _), ArgType::Lambda(count)) => params.len() == *count,
             (ParamType::IntervalUnit, ArgType::IntervalUnit) => true,
+            (
+                ParamType::Exact(SqlType::Date | SqlType::Time | SqlType::Timestamp | SqlType::Bytes),
+                ArgType::Value(SqlType::String),
+            ) => parses,
             (_, ArgType::Value(ty)) => candidate.accept(param, ty, widens),
             (_, ArgType::Null) => true,
             _ => false,

@@ -41,7 +41,7 @@ pub fn literal_value(literal: &Literal) -> Value {
 pub(crate) enum Rules {
     /// Numbers widen without rounding, and structs gain fields.
     Widen,
-    /// For INSERT VALUES: also strings to times and, as Base64, to bytes.
+    /// For INSERT VALUES: also strings to times and, as Base64, to bytes. Only here and in CAST do structs lose fields.
     Assign,
     /// For literals in a list: also strings to numbers and booleans, and the reverse.
     Literal,
@@ -132,7 +132,7 @@ impl Conversion {
             None => Some(None),
         });
         let plan = plan.collect::<Option<_>>()?;
-        (sources.is_empty() || rules == Rules::Cast).then_some(Self::Struct(plan))
+        (sources.is_empty() || matches!(rules, Rules::Assign | Rules::Cast)).then_some(Self::Struct(plan))
     }
 
     pub(crate) fn apply(&self, value: &Value) -> Result<Value, EvalError> {

@@ -50,7 +50,11 @@ pub fn parse_time(text: &str) -> Option<i32> {
 pub fn parse_timestamp(text: &str) -> Option<i64> {
     let (date, rest) = text.split_once('T').unwrap_or((text, ""));
     let (time, offset) = rest.split_at(rest.find(['+', '-', 'Z']).unwrap_or(rest.len()));
-    let time = if time.is_empty() { 0 } else { parse_time(time)? };
+    let time = match time.strip_prefix("24") {
+        Some(rest) => parse_time(&format!("00{rest}")).filter(|time| *time == 0).map(|_| DAY_MS as i32)?,
+        None if time.is_empty() => 0,
+        None => parse_time(time)?,
+    };
     Some(i64::from(parse_date(date)?) * DAY_MS + i64::from(time - offset_ms(offset)?))
 }
 

@@ -123,7 +123,8 @@ fn write_key(
     leaf: &impl Fn(&Value, &mut Vec<u8>) -> Result<()>,
 ) -> Result<()> {
     if key.is_null() {
-        return Err(DataError::new("JSON cannot hold a map with a null key"));
+        out.extend_from_slice(br#""null""#);
+        return Ok(());
     }
     let start = out.len();
     leaf(key, out)?;

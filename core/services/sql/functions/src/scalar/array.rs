@@ -66,9 +66,7 @@ pub(super) fn functions() -> Vec<Function> {
         Function::new(
             "ARRAY_JOIN",
             CATEGORY,
-            "Joins booleans, numbers or strings with a delimiter, by default a comma.",
-        )
-        .strict(&["(array ARRAY<T>) -> STRING", "(array ARRAY<T>, delimiter STRING) -> STRING"], join)
+            "Joins booleans, numbers or strings with a delimiter, by default a comma. A NULL delimiter is empty.", ) .nullable(&["(array ARRAY<T>) -> STRING", "(array ARRAY<T>, delimiter STRING) -> STRING"], join)
         .example("ARRAY_JOIN(ARRAY[1, NULL, 3], '|')", "'1|null|3'"),
         Function::new("ARRAY_MAX", CATEGORY, "The largest element that is not NULL.")
             .strict(&["(array ARRAY<T>) -> T"], |args| {
@@ -88,9 +86,7 @@ pub(super) fn functions() -> Vec<Function> {
         Function::new(
             "SLICE",
             CATEGORY,
-            "The elements between two positions, from 1 and inclusive; NULL if they are out of range.",
-        )
-        .strict(&["(array ARRAY<T>, from INT, to INT) -> ARRAY<T>"], slice)
+            "The elements between two positions, from 1 and inclusive; NULL if they are out of range. A NULL position is that end of the array.", ) .nullable(&["(array ARRAY<T>, from INT, to INT) -> ARRAY<T>"], slice)
         .example("SLICE(ARRAY[5, 6, 7], 2, 3)", "[6, 7]"),
         Function::new(
             "GENERATE_SERIES",
@@ -134,6 +130,10 @@ fn remove(args: Args<'_>) -> Outcome {
 }
 
 fn join(args: Args<'_>) -> Outcome {
+    if args[0].is_null() {
+        return Ok(Value::Null);
+    }
+
     let delimiter = args.get(1).map_or(",", Typed::text);
     let mut result = String::new();
     for (index, item) in args[0].items().iter().enumerate() {
@@ -175,7 +175,11 @@ fn sort(args: Args<'_>) -> Outcome {
 }
 
 fn slice(args: Args<'_>) -> Outcome {
-    let bounds = usize::try_from(args[1].integer() - 1).ok().zip(usize::try_from(args[2].integer()).ok());
+    let position = |given: &Value, end: usize| {
+        if given.is_null() { Some(end) } else { usize::try_from(given.integer()).ok() }
+    };
+    let start = position(&args[1], 1).and_then(|first| first.checked_sub(1));
+    let bounds = start.zip(position(&args[2], args[0].items().len())).filter(|_| !args[0].is_null());
     let items = bounds.and_then(|(start, end)| args[0].items().get(start..end));
     Ok(items.map_or(Value::Null, |items| Value::Array(items.to_vec())))
 }

@@ -4,7 +4,7 @@ use klamm_java::encoding::Encoding;
 use klamm_java::number;
 use klamm_schema::Value;
 use klamm_schema::json::{Raw, write_list};
-use klamm_sql_expr::{Args, Call, Function, Overload, double_text, hash_map_order, to_text};
+use klamm_sql_expr::{Args, Call, Function, Overload, compare, double_text, to_text};
 use klamm_sql_syntax::SqlType;
 
 use crate::define::{Bound, Define, Outcome, Prepared, implementation};
@@ -46,10 +46,10 @@ pub(super) fn functions() -> Vec<Function> {
             .strict(&["(json STRING) -> ARRAY<STRING>"], items),
         Function::new("JSON_KEYS", CATEGORY, "The keys of a JSON object; NULL for other values.")
             .strict(&["(json STRING) -> ARRAY<STRING>"], keys),
-        Function::new("JSON_RECORDS", CATEGORY, "The members of a JSON object, each value as JSON; NULL for other values.")
+        Function::new("JSON_RECORDS", CATEGORY, "The members of a JSON object: a string without quotes, anything else as JSON; NULL for other values.")
             .strict(&["(json STRING) -> MAP<STRING, STRING>"], records)
-            .example(r#"JSON_RECORDS('{"a": "x", "b": 1}')"#, r#"{a="x", b=1}"#),
-        Function::new("TO_JSON_STRING", CATEGORY, "A value as JSON. NULL gives 'null'; dates, times and bytes (in Base64) become strings.")
+            .example(r#"JSON_RECORDS('{"a": "x", "b": 1}')"#, "{a=x, b=1}"),
+        Function::new("TO_JSON_STRING", CATEGORY, "A value as JSON, with sorted fields and keys. NULL gives 'null'; dates, times and bytes (in Base64) become strings.")
             .with(Overload::bound_scalar("(value ANY) -> STRING", to_json).accept_nulls())
             .example("TO_JSON_STRING(STRUCT(id := 1))", r#"'{"ID":1}'"#),
     ]
@@ -64,7 +64,7 @@ fn extract(call: &mut Call<'_>) -> Bound {
             let Some(child) = json::child(found, step) else { return Ok(Value::Null) };
             found = child;
         }
-        found.string().map_or_else(|| compact(found, args), |text| Ok(string(text)))
+        unquoted(found, args)
     })
 }
 
@@ -116,8 +116,12 @@ fn keys(args: Args<'_>) -> Outcome {
 
 fn records(args: Args<'_>) -> Outcome {
     let Some(members) = json::members(json::parse(args[0].text())?) else { return Ok(Value::Null) };
-    limits::collect(members.into_iter().map(|(key, value)| Ok((string(key), compact(value, args)?))))
+    limits::collect(members.into_iter().map(|(key, value)| Ok((string(key), unquoted(value, args)?))))
         .map(Value::Map)
+}
+
+fn unquoted(value: Raw<'_>, args: Args<'_>) -> Outcome {
+    value.string().map_or_else(|| compact(value, args), |text| Ok(string(text)))
 }
 
 fn compact(value: Raw<'_>, args: Args<'_>) -> Outcome {
@@ -142,12 +146,15 @@ fn write_value(out: &mut Vec<u8>, value: &Value, ty: &SqlType) -> Result<(), Str
             write_list(out, *b"[]", items, |out, item| write_value(out, item, element))?
         }
         (Value::Map(entries), SqlType::Map(key_type, value_type)) => {
-            let members =
-                hash_map_order(entries).into_iter().map(|(key, value)| (to_text(key, key_type), value));
+            let mut entries = Vec::from_iter(entries);
+            entries.sort_by(|(one, _), (other, _)| compare(one, other));
+            let members = entries.into_iter().map(|(key, value)| (to_text(key, key_type), value));
             json::write_object(out, members, |out, value| write_value(out, value, value_type))?;
         }
         (Value::Struct(values), SqlType::Struct(fields)) => {
             let members = fields.iter().zip(values).map(|(field, value)| (&field.name, (value, &field.ty)));
+            let mut members = Vec::from_iter(members);
+            members.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
             json::write_object(out, members, |out, (value, ty)| write_value(out, value, ty))?;
         }
         (Value::Bytes(bytes), _) => json::write_string(out, &Encoding::Base64.to_text(bytes)),

@@ -12,9 +12,10 @@ pub(super) fn functions() -> Vec<Function> {
     let entry_signatures = ["INT", "BIGINT", "DOUBLE", "BOOLEAN", "STRING"]
         .map(|ty| format!("(map MAP<STRING, {ty}>, sorted BOOLEAN) -> ARRAY<STRUCT<K STRING, V {ty}>>"));
     vec![
-        Function::new("AS_MAP", CATEGORY, "Pairs keys with values, up to the end of the shorter array.")
+        Function::new("AS_MAP", CATEGORY, "Pairs keys with values. A key without a value gets NULL.")
             .strict(&["(keys ARRAY<STRING>, values ARRAY<V>) -> MAP<STRING, V>"], |args| {
-                Ok(values::map(args[0].items().iter().cloned().zip(args[1].items().iter().cloned())))
+                let values = args[1].items().iter().cloned().chain(std::iter::repeat(Value::Null));
+                Ok(values::map(args[0].items().iter().cloned().zip(values)))
             })
             .example("AS_MAP(ARRAY['a', 'b'], ARRAY[1, 2])", "{a=1, b=2}"),
         Function::new("MAP_KEYS", CATEGORY, "The keys of a map.").strict(&["(map MAP<K, V>) -> ARRAY<K>"], |args| {

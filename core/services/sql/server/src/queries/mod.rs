@@ -106,12 +106,18 @@ impl Queries {
     }
 
     /// Returns whether a thread has ended. The answers of all threads must have been taken.
-    pub(crate) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> Result<bool, StoreError> {
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Cx<'_, ()>,
+        config: &Config,
+        system: &klamm_sql::Settings,
+    ) -> Result<bool, StoreError> {
         if self.threads().any(|thread| thread.needs_store_reset()) {
             self.reset_store(cx)?;
         }
         let mut has_ended = false;
-        self.runners.values_mut().for_each(|runner| has_ended |= runner.advance(cx, config));
+        let skips = system.get(runner::FAILS_ON_REJECTION) == Some("false");
+        self.runners.values_mut().for_each(|runner| has_ended |= runner.advance(cx, config, skips));
         for (group, _) in self.runners.extract_if(.., |_, runner| runner.is_ending && runner.thread.is_none())
         {
             if !self.is_stopping {
@@ -186,6 +192,13 @@ impl Queries {
             let (help, value) =
                 ("1 while a persistent query is quarantined.", u8::from(runner.is_quarantined()));
             into.gauge("klamm_sql_query_quarantined", help, &[("query", &runner.query.id)], value.into());
+            let help = "Results that were skipped because they could not be written.";
+            into.counter(
+                "klamm_sql_rejected_results_total",
+                help,
+                &[("query", &runner.query.id)],
+                runner.skipped,
+            );
             runner.thread.iter().for_each(|thread| thread.metrics(into));
         }
     }

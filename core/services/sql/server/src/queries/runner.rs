@@ -24,6 +24,8 @@ const RECOVERY_MS: i64 = 60_000;
 const RECURRENCES_MAX: u32 = 5;
 /// The start of a thread's error when a broker has rejected a record.
 const WRITE_FAILURE: &str = "cannot write to the topic";
+pub(super) const FAILS_ON_REJECTION: &str = "ksql.fail.on.production.error";
+const WAYS_OUT: &str = "If a result exceeds a limit, raise that, or skip such results with ALTER SYSTEM 'ksql.fail.on.production.error'='false'";
 
 #[derive(Clone, Debug)]
 pub(super) struct Runner {
@@ -35,6 +37,14 @@ pub(super) struct Runner {
     pub(super) is_ending: bool,
     /// The entries about its last failure, until they are sent to the processing log.
     pub(super) unlogged: Vec<Vec<u8>>,
+    /// The results that could not be written, and were left out.
+    pub(super) skipped: u64,
+    /// The revision and the servers' default from which the thread has its rule for those.
+    rejection_rule: Option<(u32, bool)>,
+    /// Whether the thread waits with such a result.
+    is_holding: bool,
+    /// Whether one has caused the last failure.
+    was_rejected: bool,
     starts: Vec<Start>,
     /// Whether it existed before this server started.
     is_restored: bool,
@@ -73,6 +83,10 @@ impl Runner {
             thread: None,
             is_ending: false,
             unlogged: Vec::new(),
+            skipped: 0,
+            rejection_rule: None,
+            is_holding: false,
+            was_rejected: false,
             starts,
             is_restored,
             started_at: Timestamp::default(),
@@ -131,8 +145,11 @@ impl Runner {
     }
 
     /// Returns whether a thread has ended. Its answers must have been taken.
-    pub(super) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config) -> bool {
+    pub(super) fn advance(&mut self, cx: &mut Cx<'_, ()>, config: &Config, skips_by_default: bool) -> bool {
         self.check_owner(cx);
+        self.follow_rejection_rule(cx, config, skips_by_default);
+        self.report_rejections(cx, config);
+
         let result = self.thread.as_ref().and_then(StreamThread::result);
         if let Some(result) = &result {
             self.earlier = self.totals(config);
@@ -155,7 +172,10 @@ impl Runner {
         {
             (self.revision, self.started_at) = (self.query.revision, cx.now.monotonic);
             match isolate(|| self.start(cx, config)).unwrap_or_else(|panic| Err(panic.to_string())) {
-                Ok(thread) => self.thread = Some(thread),
+                Ok(thread) => {
+                    (self.thread, self.rejection_rule) = (Some(thread), None);
+                    self.follow_rejection_rule(cx, config, skips_by_default);
+                }
                 Err(reason) => self.on_failure(cx, config, &reason, true),
             }
         }
@@ -166,8 +186,10 @@ impl Runner {
     pub(super) fn sample(&mut self, now: Timestamp, config: &Config) {
         let interval_ms = self.query.settings.number("commit.interval.ms").unwrap_or(0).min(RECOVERY_MS);
         let is_running = self.thread.as_ref().is_some_and(|thread| thread.state() == State::Running);
-        self.has_failed &=
-            self.is_denied || !is_running || now < self.started_at.after_ms(interval_ms + 1_000);
+        self.has_failed &= self.is_denied
+            || self.is_holding
+            || !is_running
+            || now < self.started_at.after_ms(interval_ms + 1_000);
         self.samples.add(now, self.totals(config));
     }
 
@@ -187,6 +209,54 @@ impl Runner {
 
     pub(super) fn is_quarantined(&self) -> bool {
         self.is_quarantined
+    }
+
+    /// A thread that is being replaced gets the new settings too, so that it can commit, and its successor repeats nothing.
+    fn follow_rejection_rule(&mut self, cx: &mut Cx<'_, ()>, config: &Config, skips_by_default: bool) {
+        let rule = (self.query.revision, skips_by_default);
+        if self.rejection_rule.replace(rule) == Some(rule) {
+            return;
+        }
+
+        let skips =
+            self.query.settings.get(FAILS_ON_REJECTION).map_or(skips_by_default, |fails| fails == "false");
+        let size = config.thread_config(self.group.clone(), &self.query.settings).producer.max_request_size;
+        match &mut self.thread {
+            Some(thread) => thread.survive_rejections(cx, skips, size),
+            None if skips && self.was_rejected => {
+                (self.start_at, self.recurrences, self.is_quarantined) = Default::default()
+            }
+            None => {}
+        }
+    }
+
+    fn report_rejections(&mut self, cx: &mut Cx<'_, ()>, config: &Config) {
+        for (topic, reason) in self.thread.as_mut().map(StreamThread::take_skipped).unwrap_or_default() {
+            self.skipped += 1;
+            if self.skipped.is_power_of_two() {
+                let event = Event::warn("result skipped").with("query", self.query.id.clone());
+                cx.observe(event.with("reason", reason.clone()).with("total", self.skipped));
+            }
+            if config.processing_topic() != Some(topic) {
+                self.unlogged.push(ProcessingLog::production_error(&self.query.id, &reason, cx.now.wall_ms));
+            }
+        }
+
+        let held = self.thread.as_ref().and_then(StreamThread::held_record);
+        if let (false, Some(reason)) = (std::mem::replace(&mut self.is_holding, held.is_some()), held) {
+            self.has_failed = true;
+            self.add_write_error(cx, &reason);
+            cx.observe(
+                Event::warn("query waits with a rejected result")
+                    .with("query", self.query.id.clone())
+                    .with("reason", reason),
+            );
+        }
+    }
+
+    fn add_write_error(&mut self, cx: &Cx<'_, ()>, reason: &str) {
+        self.add_error(cx, &format!("{reason}. {WAYS_OUT}"));
+        self.unlogged.push(ProcessingLog::production_error(&self.query.id, reason, cx.now.wall_ms));
     }
 
     fn check_owner(&mut self, cx: &mut Cx<'_, ()>) {
@@ -277,9 +347,10 @@ impl Runner {
         let wait_ms = backoff.delay_ms(self.failures + 1, cx.rng).min(config.retry_max_ms.into());
         (self.start_at, self.failures, self.has_failed) =
             (now.after_ms(wait_ms.max(1)), self.failures + 1, true);
-        self.add_error(cx, reason);
-        if reason.starts_with(WRITE_FAILURE) {
-            self.unlogged.push(ProcessingLog::production_error(&self.query.id, reason, cx.now.wall_ms));
+        self.was_rejected = reason.starts_with(WRITE_FAILURE);
+        match self.was_rejected {
+            true => self.add_write_error(cx, reason),
+            false => self.add_error(cx, reason),
         }
         let event = Event::warn("query failed").with("query", self.query.id.clone());
         cx.observe(event.with("reason", reason.to_owned()).with("retry_ms", wait_ms));

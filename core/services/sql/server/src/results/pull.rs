@@ -86,7 +86,7 @@ impl TablePull {
             turns: Turns::default(),
         };
         (io.node.pull_queries, io.waits.deadline) = (io.node.pull_queries + 1, None);
-        push_header(rows, None, &pull.columns);
+        push_header(rows, None, &query.header_columns());
         Ok(pull)
     }
 

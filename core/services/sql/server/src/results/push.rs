@@ -179,7 +179,10 @@ impl Push {
         if self.run.is_positioned() && !std::mem::replace(&mut self.has_header, true) {
             io.waits.deadline = None;
             if !matches!(self.sink, Sink::Printed { .. }) {
-                push_header(rows, Some(&self.id), &self.columns);
+                // Only a pull query on a table marks its key.
+                let mut unmarked = self.columns.clone();
+                unmarked.iter_mut().for_each(|column| column.role = klamm_sql::Role::Value);
+                push_header(rows, Some(&self.id), &unmarked);
             }
         }
         self.print_waiting(io, rows)?;

@@ -42,8 +42,8 @@ enum Progress {
     None,
     Command(Box<Execution>),
     Setting(Append),
-    /// With the topic.
-    Insert(String),
+    /// With the topic, and a warning.
+    Insert(String, Option<String>),
 }
 
 #[derive(Clone, Debug)]
@@ -119,7 +119,7 @@ impl Script {
             }
             io.audit((&text.text, statement), None);
             // A run of inserts looks up its topic and its schemas once.
-            if !matches!(std::mem::take(&mut self.progress), Progress::Insert(_)) {
+            if !matches!(std::mem::take(&mut self.progress), Progress::Insert(..)) {
                 io.waits.forget();
             }
             io.node.end_turn(io.waits.id);
@@ -170,7 +170,10 @@ fn execute(
         | Statement::Undefine { .. } => {
             return session.change(io, statement).map(|()| None);
         }
-        Statement::InsertValues(_) => return insert(io, session, (text, statement), progress).map(|()| None),
+        Statement::InsertValues(_) => match insert(io, session, (text, statement), progress)? {
+            Some(message) => warning(message),
+            None => return Ok(None),
+        },
         Statement::AlterSystem { name, value } => alter_system(io, name, value, progress)?,
         Statement::Show(show) => list(io, session, *show)?,
         Statement::Describe { name, extended } => describe::source(io, name, *extended)?,
@@ -189,7 +192,21 @@ fn execute(
         }
         _ => ("currentStatus", command::execute(io, session, (text, statement), progress)?),
     };
-    Ok(Some(entity(kind, text, fields)))
+    let mut entity = entity(kind, text, fields);
+    if let Value::Array(warnings) = &mut entity["warnings"] {
+        let mut altered = klamm_sql::Settings::default();
+        if let Statement::AlterSystem { name, value } = statement {
+            altered.set(name, value)?;
+        }
+        warnings.extend(
+            session
+                .warnings()
+                .into_iter()
+                .chain(altered.warnings())
+                .map(|message| json!({"message": message})),
+        );
+    }
+    Ok(Some(entity))
 }
 
 fn list(io: &mut Io<'_, '_>, session: &Session, show: Show) -> Step<Shown> {
@@ -212,11 +229,12 @@ fn insert(
     session: &Session,
     statement: (&str, &Statement),
     progress: &mut Progress,
-) -> Step {
-    if let Progress::Insert(topic) = progress {
+) -> Step<Option<String>> {
+    if let Progress::Insert(topic, warning) = progress {
         // Earlier commands of the script have left their outcomes too.
         let outcome = std::iter::from_fn(|| io.waits.records.pop_front()).find(|(number, _)| *number == 0);
-        return Ok(outcome.ok_or(Stop::Pending)?.1.map_err(|failure| write_error(topic, failure))?);
+        outcome.ok_or(Stop::Pending)?.1.map_err(|failure| write_error(topic, failure))?;
+        return Ok(warning.take());
     }
     let Plan::Insert(row) = plan(io, &session.settings(io), statement)? else {
         unreachable!("INSERT VALUES is planned as an insert")
@@ -226,7 +244,7 @@ fn insert(
     let topic = io.topic(&target.topic)?;
     let record = encode(io, (&target.key.codec()?, &target.value.codec()?), &row)?;
     io.send(&topic, 0, record);
-    *progress = Progress::Insert(target.topic.clone());
+    *progress = Progress::Insert(target.topic.clone(), row.warning.clone());
     Err(Stop::Pending)
 }
 

@@ -90,6 +90,10 @@ impl Session {
         Ok(io.node.log.state.settings.check_overrides(&self.overrides)?)
     }
 
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.overrides.warnings().collect()
+    }
+
     pub(super) fn properties(&self, io: &Io<'_, '_>) -> Shown {
         let (settings, defaults) = (self.settings(io), Settings::default());
         let property = |name: &str, value: Option<&str>, is_editable: bool| {

@@ -197,6 +197,10 @@ impl<'a> Parser<'a> {
         let token = self.peek();
         let literal = match token.kind {
             Kind::String => Literal::String(token.unquoted()),
+            _ if self.is_at_decimal() => {
+                self.advance();
+                quoted_decimal(self.peek())?
+            }
             _ if token.is_number() => number("", token)?,
             _ if token.is("-") && self.peek_at(1).is_number() => {
                 self.advance();
@@ -208,6 +212,11 @@ impl<'a> Parser<'a> {
         };
         self.advance();
         Ok(Some(literal))
+    }
+
+    /// Whether a literal such as `DECIMAL '1.5'` follows.
+    pub(super) fn is_at_decimal(&self) -> bool {
+        self.at("DECIMAL") && self.peek_at(1).kind == Kind::String
     }
 
     /// The error for a position at which a name is allowed.
@@ -287,6 +296,17 @@ fn number(sign: &str, token: Token<'_>) -> Parsed<Literal> {
     };
     literal.ok_or_else(|| {
         SqlError::at(token.span(), format!("Invalid numeric literal: the number overflows {ty}"))
+    })
+}
+
+fn quoted_decimal(token: Token<'_>) -> Parsed<Literal> {
+    let text = token.unquoted();
+    let digits = text.strip_prefix(['+', '-']).unwrap_or(&text);
+    let is_plain = digits.len() <= DECIMAL_DIGITS_MAX as usize
+        && digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    let number = is_plain.then(|| text.parse().ok()).flatten();
+    number.map(|number| Literal::Decimal(Box::new(number))).ok_or_else(|| {
+        SqlError::at(token.span(), "Invalid decimal literal: expected digits with an optional sign and point")
     })
 }
 

@@ -20,6 +20,7 @@ impl Parser<'_> {
         let rule = match () {
             () if self.at("CASE") => Self::case,
             () if self.at("CAST") => Self::cast,
+            () if self.is_at_decimal() => Self::constant,
             () if self.at("ARRAY [") => Self::array,
             () if self.at("MAP (") => Self::map,
             () if self.at("STRUCT (") => Self::structure,

@@ -80,7 +80,7 @@ impl Session {
         shared: &mut Shared,
         committed: Option<ErrorCode>,
     ) -> Result {
-        while let Some(progress) = self.sink.progress(cx, &mut shared.counters.totals)? {
+        while let Some(progress) = self.sink.progress(cx, shared)? {
             match (progress, &self.commit) {
                 (Progress::Flushed, Commit::Flushing(began)) => self.commit_offsets(cx, shared, *began)?,
                 (Progress::Committed, _) => self.on_committed(cx, shared),

@@ -121,6 +121,7 @@ impl Session {
         self.restorer.advance(cx, shared)?;
         let committed = self.source.advance(cx, shared, &mut self.active)?;
         self.on_member_events(cx, shared)?;
+        self.sink.follow_settings(cx, shared)?;
         self.continue_commit(cx, shared, committed)?;
 
         // What needs committed state comes between the end of a commit and the next record.
@@ -155,6 +156,10 @@ impl Session {
             self.restorer.consumer.next_deadline(),
             self.wake_at,
         ])
+    }
+
+    pub(crate) fn held_record(&self) -> Option<String> {
+        self.sink.held_record()
     }
 
     /// Commits, and then leaves.

@@ -89,7 +89,7 @@ impl Session {
             active.report(cx);
             result?;
             shared.counters.on_run(before, active.replica.task.stats(), self.output.len());
-            self.sink.send(cx, &mut self.output, &mut shared.topics)?;
+            self.sink.send(cx, &mut self.output, shared)?;
         }
         Ok(())
     }
