@@ -6,7 +6,7 @@ use core::ops::RangeInclusive;
 
 use klamm_core::edge::{ConnId, Reply, Request};
 use klamm_core::sorted::SortedMap;
-use klamm_core::types::{LeaderEpoch, SHARE_TOPIC, TopicIdPartition};
+use klamm_core::types::{LeaderEpoch, SHARE_TOPIC, TopicIdPartition, TopicPartition};
 use klamm_wire::Str;
 use klamm_wire::messages::{Request as Body, Response};
 
@@ -41,6 +41,20 @@ pub(crate) struct ShareAccesses {
 
 /// A request has arrived at a node.
 pub(crate) fn asked(ledger: &mut Ledger, connection: ConnId, request: &Request) {
+    if let Body::InitializeShareGroupState(body) = &request.body {
+        for topic in &body.topics {
+            for data in topic.partitions.iter().filter(|data| data.start_offset >= 0) {
+                let name = ledger.topics.iter().find(|(_, known)| known.id == Some(topic.topic_id));
+                if let Some(topic) = name.map(|(name, _)| name.clone()) {
+                    super::shares::initialized(
+                        ledger,
+                        &body.group_id,
+                        &TopicPartition { topic, partition: data.partition },
+                    );
+                }
+            }
+        }
+    }
     let known = &mut ledger.share_accesses;
     let mut accesses = Vec::new();
     let mut note = |group: &Str, (topic_id, partition), leader_epoch, state_epoch: Option<i32>| {

@@ -2,7 +2,7 @@
 //! none is passed over.
 
 use klamm_core::sorted::SortedMap;
-use klamm_core::types::SHARE_TOPIC;
+use klamm_core::types::{SHARE_TOPIC, TopicPartition};
 use klamm_wire::Str;
 
 use super::retention::Successors;
@@ -79,6 +79,21 @@ pub(crate) fn delivered(ledger: &Ledger) -> Vec<Scope> {
         Some(Scope::partition(&ledger.partitions[*partition].name).offsets(..=*last))
     });
     scopes.collect()
+}
+
+/// A group coordinator initializes a partition's state at an offset.
+///
+/// `__consumer_offsets` says which partitions are initialized. After an allowed loss there, the coordinator does it again, and
+/// that discards the group's progress, as in Kafka.
+pub(crate) fn initialized(ledger: &mut Ledger, group: &Str, name: &TopicPartition) {
+    let facts = ledger
+        .shares
+        .iter()
+        .find(|((id, partition), _)| id == group && ledger.partitions[*partition].name == *name);
+    let last = facts.and_then(|(_, facts)| facts.given.last_key_value()).map(|(last, _)| *last);
+    if let Some(last) = last.filter(|_| ledger.offsets_lost(group) > 0) {
+        ledger.grant(&LOST_SHARE_STATE, Scope::partition(name).offsets(..=last), ledger.expiry.now..);
+    }
 }
 
 /// Records that a member was given in an answer.

@@ -82,11 +82,11 @@ pub const LOST_TRANSACTION_STATE: Waiver = Waiver {
 };
 
 /// Granted from the first lost offset of a partition. A loss in `__share_group_state` covers start offsets, and the records that
-/// had been delivered.
+/// had been delivered. A loss in `__consumer_offsets` covers those of a partition that the group then initializes again.
 pub const LOST_SHARE_STATE: Waiver = Waiver {
     name: "lost-share-state",
     checks: &[Check::Shr, Check::Live],
-    contract: "After an allowed loss in a partition or in `__share_group_state`, a share group can deliver its records again, \
+    contract: "After an allowed loss in a partition or in the group's state, a share group can deliver its records again, \
                skip them, or report a lag.",
 };
 

@@ -236,3 +236,18 @@ fn lost_deliveries_covers_only_a_record_that_has_reached_the_limit() {
         shares::finished(&mut scene.ledger, now, &group(), 0, 2);
     });
 }
+
+#[test]
+fn lost_share_state_covers_a_partition_that_is_initialized_again_after_a_loss() {
+    boundary(
+        &LOST_SHARE_STATE,
+        (1, 0, 5),
+        &[(2, 0, 5), (1, 1, 5), (1, 0, 6)],
+        |scene, (lost, partition, offset)| {
+            scene.deliver(5, 1);
+            scene.lose(OFFSETS_TOPIC, lost);
+            shares::initialized(&mut scene.ledger, &group(), &name("t", partition));
+            scene.deliver(offset, 3);
+        },
+    );
+}
