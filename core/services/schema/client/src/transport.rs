@@ -38,6 +38,8 @@ struct Entry {
     sent: Timestamp,
     received: Timestamp,
     bytes: usize,
+    /// The registry has warned that it has not read all of its topic.
+    is_stale: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -49,6 +51,7 @@ struct Attempt {
     /// The number of instances that have failed this query.
     failures: usize,
     status: u16,
+    is_stale: bool,
     body: Vec<u8>,
 }
 
@@ -105,7 +108,10 @@ impl Transport {
                     self.request(cx, query)
                 }
             }
-            _ if entry.sent >= since && age < self.settings.timeout => Ok(None),
+            Ok(None) if entry.is_stale && age < FAILURE_TTL => {
+                Err(Error::Unavailable("its state is not current".into()))
+            }
+            _ if !entry.is_stale && entry.sent >= since && age < self.settings.timeout => Ok(None),
             _ => self.request(cx, query),
         }
     }
@@ -126,6 +132,8 @@ impl Transport {
         let result = match part {
             HttpInput::Response(head) => {
                 attempt.status = head.status.as_u16();
+                attempt.is_stale =
+                    head.headers.get("warning").is_some_and(|it| it.as_bytes().starts_with(b"110 "));
                 None
             }
             HttpInput::Data(data) if attempt.body.len() + data.len() <= RESPONSE_BYTES => {
@@ -158,7 +166,7 @@ impl Transport {
         id: ExchangeId,
         mut result: Result<Arc<serde_json::Value>, Error>,
     ) -> bool {
-        let Attempt { query, sent, instance, failures, body, .. } =
+        let Attempt { query, sent, instance, failures, body, is_stale, .. } =
             self.in_flight.remove(&id).expect("the exchange is in flight");
         let instances = self.settings.urls.len();
         if let Err(Error::Unavailable(reason)) = &mut result {
@@ -171,7 +179,7 @@ impl Transport {
             self.instance = instance;
         }
         let bytes = body.len() + query.path.len() + query.body.as_ref().map_or(0, Bytes::len);
-        self.remember(query, Entry { result, sent, received: cx.now.monotonic, bytes });
+        self.remember(query, Entry { result, sent, received: cx.now.monotonic, bytes, is_stale });
         true
     }
 
@@ -198,7 +206,15 @@ impl Transport {
         let id = cx.request(head, Body::Full(query.body.clone().unwrap_or_default()));
         self.in_flight.insert(
             id,
-            Attempt { query, sent: cx.now.monotonic, instance, failures, status: 0, body: Vec::new() },
+            Attempt {
+                query,
+                sent: cx.now.monotonic,
+                instance,
+                failures,
+                status: 0,
+                is_stale: false,
+                body: Vec::new(),
+            },
         );
         Ok(())
     }
