@@ -89,6 +89,11 @@ impl Tally {
             (SendError::NoMetadata(_), _) => {
                 failure.next("check that the broker is running and the topic exists")
             }
+            (SendError::Refused(ErrorCode::INVALID_RECORD), 0) => failure
+                .next("a compacted topic needs keys, and one with schema validation a schema of its subject"),
+            (SendError::Refused(ErrorCode::INVALID_CONFIG), 0) => failure.next(
+                "a topic with schema validation needs the broker setting confluent.schema.registry.url",
+            ),
             (_, 0) => failure,
             (_, count) => failure.next(format!("{count} of them may still be in the log")),
         })

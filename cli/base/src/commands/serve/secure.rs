@@ -136,8 +136,9 @@ impl Secure {
             self.files().save(ADMINISTRATOR, &self.add_user(admin, ADMINISTRATOR, &Scram::ALL)?)?;
         }
 
-        // The console presents the node's password to the services, which verify passwords with SCRAM.
-        if let Some(password) = options.properties.get("sasl.password").filter(|_| has_certificate_login()) {
+        // The console and the schema validator present the node's password to services, which verify passwords with SCRAM.
+        let is_presented = has_certificate_login() || services.contains(&"registry");
+        if let Some(password) = options.properties.get("sasl.password").filter(|_| is_presented) {
             let change = NewUser::new(NODE_USER, Scram::Sha512, password, None)?.into_change();
             all_or_failure("cannot add a user", admin.alter_users(vec![change])?)?;
         }
