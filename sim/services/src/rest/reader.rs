@@ -66,6 +66,8 @@ impl Reader {
             .zip(&self.next)
             .map(|(index, next)| json!({"topic": TOPIC, "partition": index, "offset": next - 1}));
         let entries: Value = entries.collect();
+        let partitions: Value =
+            (0..self.next.len()).map(|index| json!({"topic": TOPIC, "partition": index})).collect();
         let settings = json!({"name": "one", "format": "json", "auto.offset.reset": "earliest", "auto.commit.enable": "false"});
         let poll = match self.role {
             Role::Waiting(timeout_ms) => format!("/records?timeout={timeout_ms}"),
@@ -74,7 +76,7 @@ impl Reader {
         let (method, path, body) = match self.step {
             Step::Create => (Method::POST, "", settings),
             Step::Subscribe if self.role == Role::Assigned => {
-                (Method::POST, "/assignments", json!({"partitions": entries}))
+                (Method::POST, "/assignments", json!({"partitions": partitions}))
             }
             Step::Subscribe if matches!(self.role, Role::Waiting(_)) => {
                 (Method::POST, "/subscription", json!({"topics": [EMPTY_TOPIC]}))
@@ -82,7 +84,7 @@ impl Reader {
             Step::Subscribe => (Method::POST, "/subscription", json!({"topics": [TOPIC]})),
             Step::Poll => (Method::GET, poll.as_str(), Value::Null),
             Step::Commit => (Method::POST, "/offsets", json!({"offsets": entries})),
-            Step::Verify => (Method::GET, "/offsets", json!({"partitions": entries})),
+            Step::Verify => (Method::GET, "/offsets", json!({"partitions": partitions})),
             Step::Delete => (Method::DELETE, "", Value::Null),
         };
         let instance = if self.step == Step::Create { "" } else { "/instances/one" };

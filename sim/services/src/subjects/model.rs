@@ -87,7 +87,7 @@ impl Model {
             Kind::TestSubject => Ok(self.allows(operation).into()),
             Kind::TestVersion => match self.select(operation, false) {
                 Err(_) if operation.version.is_none() => Ok(true.into()),
-                selected => Ok(self.is_compatible(operation, &selected?).into()),
+                selected => Ok(self.is_compatible(operation, &selected.or(Err(NO_VERSION))?).into()),
             },
             Kind::Subjects => Ok(json!(visible.iter().map(name).collect::<BTreeSet<_>>())),
             Kind::Schemas => Ok(visible.iter().map(shown).collect()),

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::History;
 use super::pipeline::{self, INPUT, LATE, Pipeline, Results, TOTALS};
-use super::poison::Failures;
+use super::poison::{self, Failures, Progress};
 use crate::servers::{self, Health};
 use crate::shared::Shared;
 
@@ -162,8 +162,33 @@ impl SqlChecker {
             }
             compare(sink, &expected, &actual)?;
         }
+        if history.poison == Progress::Released {
+            self.check_skipped(stage)?;
+        }
         (0..self.servers)
             .try_for_each(|server| self.check_scan(stage, &history, server, |has_cause| has_cause))
+    }
+
+    /// The query that skips rejected results has written all others.
+    fn check_skipped(&self, stage: &Stage) -> Result<(), Problem> {
+        let written = records(stage, poison::NAME);
+        let mut actual: Vec<i64> =
+            written.iter().filter_map(|record| pipeline::value(record)["ID"].as_i64()).collect();
+        actual.sort_unstable();
+        if !self.pipeline.is_exactly_once {
+            actual.dedup();
+        }
+
+        let expected: Vec<i64> =
+            (0..).take(self.pipeline.inputs.len()).filter(|id| poison::is_writable(*id)).collect();
+        if actual == expected {
+            return Ok(());
+        }
+        Err(Problem::new(
+            RESULT,
+            poison::NAME,
+            format!("it has the ids {actual:?}, and should have {expected:?}"),
+        ))
     }
 
     fn check_catalogs(&self, History { catalogs, created, dropped, .. }: &History) -> Result<(), Problem> {

@@ -111,7 +111,11 @@ impl Workload for Sql {
         ]);
         if let Some(poison) = poison {
             history.lock().poison = Progress::Creating;
-            processes.push(clients.process("operator", 400, Operator::new(poison)));
+            processes.push(clients.process(
+                "operator",
+                400,
+                Operator::new(poison, pipeline.is_exactly_once, stage.draw()),
+            ));
         }
         host(stage, processes, SqlChecker::new(pipeline, servers, history))
     }

@@ -1,4 +1,4 @@
-//! A query that fails whenever it processes a record. It must be quarantined and then terminated, and harm nothing else.
+//! A query that fails on some records. It must stop and harm nothing else. It is then terminated, or skips exactly those records.
 
 use std::collections::BTreeMap;
 
@@ -14,24 +14,33 @@ pub(super) const QUARANTINE: CheckCode =
     CheckCode::new("QUARANTINE", "a query that keeps failing was restarted too often");
 
 /// The name of the query's stream and topic, which is also a part of its id.
-const NAME: &str = "POISON";
+pub(super) const NAME: &str = "POISON";
 /// The failures after which a task quarantines a query, times the most tasks of a server.
 const FAILURES_MAX: usize = 5 * 2;
 /// They are counted within this time, because a task forgets them when the query has run for a minute.
 const WINDOW_MS: u64 = 50_000;
 
+const PERIOD: i64 = 25;
+const TOO_LARGE: i64 = 3;
+const TOO_LATE: i64 = 2;
+
+/// Whether the result for this input can be written.
+pub(super) fn is_writable(id: i64) -> bool {
+    ![TOO_LARGE, TOO_LATE].contains(&(id % PERIOD))
+}
+
 /// Why the query fails.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Poison {
     Panic,
-    /// No producer takes its result.
-    LargeRecord,
+    /// Of each [`PERIOD`] results, one is too large for the producer, and one is too far in the future for the broker.
+    Rejected,
 }
 
 impl Poison {
     /// Half of the runs have none.
     pub(super) fn draw(draw: &mut Draw) -> Option<Self> {
-        *draw.random.pick(&[None, None, Some(Self::Panic), Some(Self::LargeRecord)])
+        *draw.random.pick(&[None, None, Some(Self::Panic), Some(Self::Rejected)])
     }
 
     pub(super) fn configure(self, config: &mut Config) {
@@ -39,11 +48,16 @@ impl Poison {
     }
 
     fn statement(self) -> String {
-        let length = match self {
-            Self::Panic => 1,
-            Self::LargeRecord => 2_000_000,
-        };
-        format!("CREATE STREAM IF NOT EXISTS {NAME} AS SELECT k, RPAD(k, {length}, 'x') AS text FROM events;")
+        match self {
+            Self::Panic => format!(
+                "CREATE STREAM IF NOT EXISTS {NAME} AS SELECT k, RPAD(k, 1, 'x') AS text FROM events;"
+            ),
+            Self::Rejected => format!(
+                "CREATE STREAM IF NOT EXISTS {NAME} WITH (TIMESTAMP='due') AS SELECT k, id, \
+                 ROWTIME * CASE WHEN id % {PERIOD} = {TOO_LATE} THEN 2 ELSE 1 END AS due, \
+                 RPAD(k, CASE WHEN id % {PERIOD} = {TOO_LARGE} THEN 1100000 ELSE 1 END, 'x') AS text FROM events;"
+            ),
+        }
     }
 }
 
@@ -57,6 +71,9 @@ pub(super) enum Progress {
     Explaining,
     Terminating,
     Terminated,
+    /// The servers are being told to skip rejected results.
+    Releasing,
+    Released,
 }
 
 impl Progress {
@@ -64,24 +81,34 @@ impl Progress {
     pub(super) fn awaited(self) -> Option<&'static str> {
         match self {
             Self::Creating => Some("no server has acknowledged the failing query"),
-            Self::Failing => Some("no server shows that the failing query is quarantined"),
+            Self::Failing => Some("no server shows that the failing query has stopped"),
             Self::Explaining => Some("no server shows the errors of the quarantined query"),
             Self::Terminating => Some("no server has acknowledged the end of the quarantined query"),
-            Self::Absent | Self::Terminated => None,
+            Self::Releasing => Some("no server has acknowledged the setting that skips rejected results"),
+            Self::Absent | Self::Terminated | Self::Released => None,
         }
     }
 }
 
-/// Creates the query, waits until `SHOW QUERIES` says that it is quarantined and `EXPLAIN` says why, and terminates it.
+/// Creates the query, waits until `SHOW QUERIES` says that it has stopped and `EXPLAIN` says why, and terminates or releases it.
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
     poison: Poison,
+    /// Whether the query waits with a rejected result, and so is not quarantined.
+    holds: bool,
+    remedy: Progress,
     query_id: String,
 }
 
 impl Operator {
-    pub(super) fn new(poison: Poison) -> Self {
-        Self { poison, query_id: String::new() }
+    pub(super) fn new(poison: Poison, is_exactly_once: bool, draw: &mut Draw) -> Self {
+        let is_rejected = matches!(poison, Poison::Rejected);
+        let remedy = if is_rejected && draw.random.chance(750_000) {
+            Progress::Releasing
+        } else {
+            Progress::Terminating
+        };
+        Self { poison, holds: is_rejected && !is_exactly_once, remedy, query_id: String::new() }
     }
 }
 
@@ -95,6 +122,7 @@ impl Script<History> for Operator {
             Progress::Terminating => {
                 vec![format!("TERMINATE {};", self.query_id), "SHOW QUERIES;".to_owned()]
             }
+            Progress::Releasing => vec!["ALTER SYSTEM 'ksql.fail.on.production.error'='false';".to_owned()],
             _ => Vec::new(),
         };
         statements.into_iter().map(|sql| choices.any_server(sql)).collect()
@@ -107,8 +135,11 @@ impl Script<History> for Operator {
         if request.sql.starts_with("EXPLAIN") {
             let mut errors = values[0][0]["queryDescription"]["queryErrors"].as_array().into_iter().flatten();
             if errors.any(|error| !error.to_string().contains("quarantined")) {
-                history.poison = Progress::Terminating;
+                history.poison = self.remedy;
             }
+        }
+        if request.sql.starts_with("ALTER") {
+            history.poison = Progress::Released;
         }
         if !request.sql.starts_with("SHOW") {
             return;
@@ -116,7 +147,9 @@ impl Script<History> for Operator {
 
         let mut queries = values.iter().filter_map(|entities| entities[0]["queries"].as_array()).flatten();
         match (history.poison, queries.find(|query| query["sinks"][0] == NAME)) {
-            (Progress::Failing, Some(query)) if query["quarantined"] == true && query["state"] == "ERROR" => {
+            (Progress::Failing, Some(query))
+                if (self.holds || query["quarantined"] == true) && query["state"] == "ERROR" =>
+            {
                 query["id"].as_str().unwrap_or_default().clone_into(&mut self.query_id);
                 history.poison = Progress::Explaining;
             }
