@@ -142,5 +142,27 @@ def transfer():
         equal(json.loads(klamm("schema", "export", *target).stdout), json.loads(exported), "the export after a repeated import")
 
 
+@check("verify finds each difference between two registries", limit=120)
+def verify():
+    def differences(code):
+        done = klamm("-o", "json", "schema", "verify", "--original", old, "--schema-registry", new, code=code)
+        return {(it["kind"], it["property"]) for it in json.JSONDecoder().raw_decode(done.stdout)[0]["differences"]}
+
+    def register(url, subject, kind):
+        request("POST", f"{url}/subjects/{subject}/versions", {"schema": json.dumps(kind)}, status=200)
+
+    with Platform("registry") as first, Platform("registry") as second:
+        old, new = first.urls["registry"], second.urls["registry"]
+        for url in (old, new):
+            register(url, "a%2Fb", "int")
+            register(url, ":.test:c", "long")
+        equal(differences(0), set(), "equal registries")
+        for url, kind in [(old, "long"), (new, "double")]:
+            register(url, "a%2Fb", kind)
+        register(old, "missing", "int")
+        found = differences(3)
+        true({("version", "exists"), ("version", "schema"), ("id", "schema"), ("lookup", "id")} <= found, str(found))
+
+
 if __name__ == "__main__":
     main("klamm schema", "")

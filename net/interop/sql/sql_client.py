@@ -5,6 +5,7 @@ import http.client
 import itertools
 import json
 import os
+import socket
 import urllib.parse
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
@@ -89,6 +90,24 @@ class Client:
     def push(self, sql: str, properties: Optional[Mapping[str, Any]] = None, path: str = "/query-stream") -> Push:
         """Starts a push query or PRINT."""
         return Push(self.url + path, {"ksql": sql, "streamsProperties": properties or {}}, self.headers)
+
+    def websocket(self, sql: str, properties: Optional[Mapping[str, Any]] = None) -> Iterator[Any]:
+        """The text messages of /ws/query up to the close frame. The key and its hash are the example of RFC 6455."""
+        parts, body = urllib.parse.urlsplit(self.url), {"ksql": sql, "streamsProperties": properties or {}}
+        with socket.create_connection((parts.hostname, parts.port or 80), SECONDS_MAX) as connection, connection.makefile("rb") as file:
+            connection.sendall(f"GET /ws/query?{urllib.parse.urlencode({'request': json.dumps(body)})} HTTP/1.1\r\nHost: {parts.netloc}\r\n"
+                               "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+                               f"Sec-WebSocket-Key: {base64.b64encode(b'the sample nonce').decode()}\r\n\r\n".encode())
+            head = b"".join(itertools.takewhile(bytes.strip, file))
+            assert b" 101 " in head and b"s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" in head, head
+
+            text, ping, close = b"\x81", b"\x89", b"\x88"
+            while (frame := file.read(2))[:1] in (text, ping):
+                payload = file.read(frame[1] if frame[1] < 126 else int.from_bytes(file.read(2), "big"))
+                if frame[:1] == text:
+                    yield json.loads(payload)
+            if frame[:1] != close:
+                raise ConnectionError(f"the connection ended without a close frame: {frame!r}")
 
     def insert(self, target: str, rows: Sequence[Any]) -> list[Any]:
         """The acknowledgements of /inserts-stream."""

@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import http.client
 import itertools
 import threading
 import time
@@ -89,14 +90,16 @@ class Load(threading.Thread):
             raise self.failure
 
 
+def shares(server, query):
+    """The live servers that have work of a query, and its standbys."""
+    hosts = server.send("/clusterStatus").json()["clusterStatus"].values()
+    parts = [it["activeStandbyPerQuery"].get(query, {}) for it in hosts if it["hostAlive"]]
+    return sum(1 for it in parts if it.get("activePartitions")), sum(len(it.get("standByPartitions", [])) for it in parts)
+
+
 @check("kills-under-load", 900)
 def kills_under_load():
     """Each server is killed in turn. No pull query fails, and each record counts exactly once."""
-    def shares(server, query):
-        hosts = server.send("/clusterStatus").json()["clusterStatus"].values()
-        parts = [it["activeStandbyPerQuery"].get(query, {}) for it in hosts if it["hostAlive"]]
-        return sum(1 for it in parts if it.get("activePartitions")), sum(len(it.get("standByPartitions", [])) for it in parts)
-
     with cluster() as servers:
         query = query_id(servers[0].run(
             "CREATE STREAM events (account INT, amount INT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=6);"
@@ -124,6 +127,31 @@ def kills_under_load():
             server.await_rows("SELECT * FROM balances;", [[key, load.batches, load.batches * key] for key in range(KEYS)])
         servers[0].await_rows("SELECT COUNT(*) FROM copies;", [[load.batches * KEYS]])
         return f"{load.batches * KEYS} records; {len(load.seconds)} pull queries, the slowest in {max(load.seconds):.2f} s"
+
+
+@check("push-queries-during-failover", 400)
+def push_queries_during_failover():
+    """Push queries on a surviving server get each row once. Those on the killed one break, and do not look complete."""
+    text, half = f"SELECT id FROM copies EMIT CHANGES LIMIT {2 * KEYS};", [{"id": key, "v": 0} for key in range(KEYS)]
+    with cluster() as (doomed, survivor, _), contextlib.ExitStack() as stack:
+        query = query_id(doomed.run("CREATE STREAM events (id INT KEY, v INT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=6);"
+                                    "CREATE STREAM copies AS SELECT * FROM events;", EARLIEST))
+        until(lambda: shares(survivor, query)[0] == 3, "three servers with work", 200, 0.5)
+        streams = [stack.enter_context(server.push(text, EARLIEST)) for server in (doomed, survivor)]
+        sockets = [server.websocket(text, EARLIEST) for server in (doomed, survivor)]
+        survivor.insert("events", half)
+        for stream, messages in zip(streams, sockets):
+            equal(sorted(stream.take(1 + KEYS)[1:]), [[key] for key in range(KEYS)], "/query-stream before the failover")
+            equal(len(list(itertools.islice(messages, 1 + KEYS))), 1 + KEYS, "/ws/query before the failover")
+
+        doomed.kill()
+        survivor.insert("events", [{**row, "id": row["id"] + KEYS} for row in half])
+        expected = [[KEYS + key] for key in range(KEYS)]
+        equal(sorted(streams[1].take(KEYS + 1)), expected, "/query-stream")
+        equal(sorted(message["row"]["columns"] for message in sockets[1]), expected, "/ws/query")
+        for finish in (streams[0].response.read, lambda: list(sockets[0])):
+            with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+                raise AssertionError(f"a query of the killed server ended normally: {finish()}")
 
 
 if __name__ == "__main__":

@@ -1,13 +1,10 @@
 """One SQL server as a real process: the tutorial, each kind of statement and query, each path, failures and limits."""
 
-import base64
 import contextlib
 import functools
 import json
 import os
 import re
-import socket
-import urllib.parse
 
 from sql_client import EARLIEST, Client, SqlServer, configuration, produce, query_id
 from support import ROOT, WORK, Platform, klamm, write
@@ -117,27 +114,11 @@ def push_queries():
     with sql.push("SELECT * FROM clicks EMIT CHANGES;") as abandoned:
         abandoned.take(1)
     until(lambda: all(it["queryType"] != "PUSH" for it in sql.queries().values()), "a query ends with its connection")
-    messages = websocket(sql.url, {"ksql": "SELECT v FROM clicks EMIT CHANGES LIMIT 2;", "streamsProperties": EARLIEST})
+    messages = list(sql.websocket("SELECT v FROM clicks EMIT CHANGES LIMIT 2;", EARLIEST))
     equal((messages[0][0]["name"], messages[1:]), ("V", [{"row": {"columns": [1]}}, {"row": {"columns": [2]}}]), "/ws/query")
-    true("does not exist" in websocket(sql.url, {"ksql": "SELECT * FROM nothing;"})[0]["error"], "an error in /ws/query")
+    true("does not exist" in list(sql.websocket("SELECT * FROM nothing;"))[0]["error"], "an error in /ws/query")
     acks = sql.insert("clicks", [{"k": "c", "v": 4}, {"k": "c", "v": []}, {"k": "c", "v": 5}])
     equal([(it["status"], it["seq"]) for it in acks], [("ok", 0), ("error", 1)], "a bad row ends the inserts")
-
-
-def websocket(url, body):
-    """The text messages up to the close frame. The key and its hash are the example of RFC 6455."""
-    parts = urllib.parse.urlsplit(url)
-    with socket.create_connection((parts.hostname, parts.port), 60) as connection, connection.makefile("rb") as file:
-        connection.sendall(f"GET /ws/query?{urllib.parse.urlencode({'request': json.dumps(body)})} HTTP/1.1\r\nHost: {parts.netloc}\r\n"
-                           "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
-                           f"Sec-WebSocket-Key: {base64.b64encode(b'the sample nonce').decode()}\r\n\r\n".encode())
-        head = b"".join(iter(file.readline, b"\r\n"))
-        true(b" 101 " in head and b"s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" in head, repr(head))
-        messages = []
-        while (frame := file.read(2))[0] == 0x81:
-            messages.append(json.loads(file.read(frame[1] if frame[1] < 126 else int.from_bytes(file.read(2), "big"))))
-        equal(frame[0], 0x88, "the close frame")
-        return messages
 
 
 @check("persistent-queries", 300)

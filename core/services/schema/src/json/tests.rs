@@ -38,3 +38,12 @@ fn each_style_has_its_escapes() {
         assert_eq!(str::from_utf8(&out), Ok(&*format!("\"{padding}\\\"\\\\\\n{expected}\u{e9}\"")));
     }
 }
+
+#[test]
+fn the_compact_form_has_the_same_value_whatever_the_spacing() {
+    for text in texts(&["", "[", "]", r#"{"k":"#, "}", "1.50", r#"" \u0061""#, ","], 6) {
+        let Ok(value) = serde_json::from_str::<serde_json::Value>(&text) else { continue };
+        assert_eq!(compact(&text), value.to_string().as_bytes(), "{text}");
+        assert_eq!(compact(&format!("{value:#}")), compact(&text), "{text}");
+    }
+}

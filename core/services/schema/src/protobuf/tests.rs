@@ -23,9 +23,6 @@ message Order {
 
   sint64 order_id = 1;
   optional string note = 2 [json_name = "remark"];
-  message Line {
-    uint32 count = 1;
-  }
   map<string, Line> lines = 3;
   repeated int32 sizes = 4 [
     packed = false,
@@ -40,6 +37,9 @@ message Order {
     bytes token = 8;
   }
 
+  message Line {
+    uint32 count = 1;
+  }
   message Empty {}
 }
 enum State {
@@ -141,7 +141,8 @@ fn errors_have_a_line_and_a_reason() {
         ("option java_pakage = 'x';", 2, "java_pakage"),
         ("message M {", 2, "end of file"),
     ] {
-        let error = parse(&format!("syntax = \"proto3\";\n{body}"), &[]).unwrap_err();
+        let parsed = parse(&format!("syntax = \"proto3\";\n{body}"), &[]);
+        let error = parsed.and_then(|it| it.validate(crate::Validation::Strict)).unwrap_err();
         assert!(error.line == Some(line) && error.message.contains(reason), "{body}: {error}");
     }
     assert!(parse("nonsense", &[]).unwrap_err().message.contains("neither"));
@@ -300,16 +301,27 @@ fn well_known_types_have_their_json_form() {
 }
 
 #[test]
-fn message_indexes_count_map_entries() {
+fn message_indexes_count_declared_messages() {
     let order = parse(PROTO3, &[]).unwrap();
     assert_eq!(order.name().as_deref(), Some("shop.Order"));
     assert_eq!(order.message_indexes("Order.Line"), Some(vec![0, 0]));
-    assert_eq!(order.message_indexes("shop.Order.Empty"), Some(vec![0, 2]));
     assert_eq!(order.message_indexes("google.protobuf.Timestamp"), None);
-    for indexes in [[0, 1], [0, 2]] {
-        assert_eq!(order.codec(&indexes).unwrap().schema().unwrap().name().unwrap().to_string(), "Empty");
+    assert!(order.codec(&[1]).is_err() && order.codec(&[0, 2]).is_err());
+
+    // A client that reads the descriptor, and a registry that prints it, count the same messages.
+    for (order, index) in [(order.clone(), 1), (order.with_compiled_indexes(), 2)] {
+        let compiled = parse(&order.serialized().unwrap(), &[]).unwrap();
+        assert!(compiled.text().contains("option map_entry = true;"));
+        let [printed, normalized] =
+            [compiled.text(), compiled.normalized()].map(|text| parse(&text, &[]).unwrap());
+        for form in [order, compiled, printed, normalized] {
+            assert_eq!(form.message_indexes("shop.Order.Empty"), Some(vec![0, index]));
+            assert_eq!(
+                form.codec(&[0, index]).unwrap().schema().unwrap().name().unwrap().to_string(),
+                "Empty"
+            );
+        }
     }
-    assert!(order.codec(&[1]).is_err());
 }
 
 #[test]

@@ -2,6 +2,9 @@
 
 mod deletion;
 mod description;
+mod identity;
+mod leniency;
+mod listing;
 mod permissions;
 mod registration;
 mod settings;
@@ -15,7 +18,7 @@ use serde_json::{Value, json};
 use super::{Call, Sources, route};
 use crate::config::RegistryConfig;
 use crate::model::parser::Parser;
-use crate::model::record::Record;
+use crate::model::record::{Origin, Record};
 use crate::model::state::State;
 
 #[derive(Default)]
@@ -25,11 +28,15 @@ struct Fixture {
     state: State,
     parser: Parser,
     log: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// That of the next record.
+    origin: Origin,
+    /// How often a handler has yielded the thread.
+    yields: usize,
 }
 
 impl Fixture {
     fn append(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        if let Some(record) = Record::decode(&key, value.as_deref()).unwrap() {
+        if let Some(record) = Record::decode(&key, value.as_deref(), self.origin).unwrap() {
             self.parser.observe(&record);
             self.state.apply(record);
         }
@@ -71,9 +78,19 @@ impl Fixture {
             }
             Err(response) => (response, Vec::new()),
         };
+        if response.is_unfinished() {
+            self.yields += 1;
+            return self.send(line, body);
+        }
         records.into_iter().for_each(|record| self.append(record.key(), record.value()));
-        serde_json::from_slice(&response.body)
-            .unwrap_or_else(|_| str::from_utf8(&response.body).unwrap().into())
+
+        let (mut body, mut rest) = (response.body.to_vec(), response.rest.map(|rest| *rest));
+        while let Some((chunk, next)) = rest.map(super::Listing::next_chunk) {
+            assert!(chunk.len() < 2 << 20);
+            body.extend(chunk);
+            rest = next;
+        }
+        serde_json::from_slice(&body).unwrap_or_else(|_| str::from_utf8(&body).unwrap().into())
     }
 
     fn ask(&mut self, line: &str) -> Value {
@@ -121,6 +138,14 @@ fn record(fields: &str) -> Value {
 fn with(mut body: Value, field: &str, value: impl Into<Value>) -> Value {
     body[field] = value.into();
     body
+}
+
+fn proto3(body: &str) -> Value {
+    json!({"schemaType": "PROTOBUF", "schema": format!("syntax = \"proto3\";\n{body}")})
+}
+
+fn json_schema(schema: Value) -> Value {
+    json!({"schemaType": "JSON", "schema": schema.to_string()})
 }
 
 fn money() -> Value {

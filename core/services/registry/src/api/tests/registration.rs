@@ -169,3 +169,45 @@ fn a_long_chain_of_references_is_parsed_without_recursion_and_a_cycle_is_an_erro
     assert_eq!(code(&it.register("new", &referring(0))), 42209);
     assert!(it.register("new", &referring(20_000))["message"].as_str().unwrap().contains("cycle"));
 }
+
+#[test]
+fn version_minus_one_makes_an_old_schema_the_latest() {
+    let mut it = Fixture::default();
+    it.registered("s", &record(""));
+    it.registered("s", &record("a:int?"));
+    for _ in 0..2 {
+        assert_eq!(it.registered("s", &with(record(""), "version", -1)), (3, 3));
+    }
+    assert_eq!(
+        it.ask("GET /subjects/s/versions/latest")["metadata"]["properties"],
+        json!({"confluent:version": "3"})
+    );
+    let next = json!({"properties": {"confluent:version": "0"}});
+    assert_eq!(it.registered("s", &with(record("a:int?"), "metadata", next)), (4, 4));
+}
+
+#[test]
+fn a_comparison_with_many_versions_yields_the_thread_and_reaches_the_oldest() {
+    let mut it = Fixture::default();
+    for number in 1..=1_000 {
+        topic::append_schema(&mut it, "s", number, with(record(&format!("f{number}:int?")), "id", number));
+    }
+    it.put("/config/s", json!({"compatibility": "FULL_TRANSITIVE"}));
+    let conflict = json!({"type": "record", "name": "Order", "fields": [{"name": "f1", "type": "string", "default": ""}]});
+    assert_eq!(code(&it.register("s", &json!({"schema": conflict.to_string()}))), 40901);
+    assert!(it.yields >= 4, "{}", it.yields);
+    assert_eq!(it.registered("s", &record("new:int?")), (1_001, 1_001));
+}
+
+#[test]
+fn a_verbose_test_of_an_invalid_schema_has_a_verdict() {
+    let mut it = Fixture::default();
+    assert_eq!(code(&it.send("POST /compatibility/subjects/s/versions/1", &record(""))), 40402);
+    it.registered("s", &record(""));
+    assert_eq!(code(&it.send("POST /compatibility/subjects/s/versions/1", &record("a:strin"))), 42201);
+    let verdict = it.send("POST /compatibility/subjects/s/versions/1?verbose=true", &record("a:strin"));
+    assert!(
+        verdict["is_compatible"] == false && verdict["messages"].to_string().contains("strin"),
+        "{verdict}"
+    );
+}

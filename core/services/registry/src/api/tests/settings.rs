@@ -57,7 +57,9 @@ fn an_import_chooses_ids_and_versions_but_never_changes_one() {
     );
     assert_eq!(code(&it.register("s", &imported("b:int", 50, 8))), 42205);
     assert_eq!(code(&it.register("s", &imported("b:int", 51, 7))), 42205);
-    assert_eq!(code(&it.register("t", &imported("a:int", 51, 1))), 42207);
+    assert_eq!(it.registered("t", &imported("a:int", 12, 1)), (12, 1));
+    assert_eq!(it.registered("t", &imported("a:int", 13, 2)), (13, 2));
+    assert_eq!(it.restarted().ask("GET /schemas/ids/12/schema"), it.ask("GET /schemas/ids/50/schema"));
     assert_eq!(code(&it.register("t", &record("b:int"))), 42205);
     it.ask("DELETE /mode");
     assert_eq!(it.registered("s", &record("a:int b:int?")), (51, 8));
@@ -111,4 +113,26 @@ fn the_lenient_policy_allows_a_new_property_in_an_open_object() {
     assert_eq!(code(&it.register("s", &object(json!({"a": {"type": "string"}})))), 40901);
     it.put("/config/s", json!({"compatibilityPolicy": "LENIENT"}));
     it.registered("s", &object(json!({"a": {"type": "string"}})));
+}
+
+#[test]
+fn null_clears_a_setting() {
+    let mut it = Fixture::default();
+    it.put("/config/s", json!({"compatibility": "FULL", "normalize": "true", "compatibilityGroup": "major"}));
+    it.put("/config/s", json!({"compatibilityGroup": null}));
+    assert_eq!(it.ask("GET /config/s"), json!({"normalize": true, "compatibilityLevel": "FULL"}));
+    it.put("/config/s", json!({"normalize": null}));
+    assert_eq!(it.restarted().ask("GET /config/s"), json!({"compatibilityLevel": "FULL"}));
+}
+
+#[test]
+fn a_recursive_deletion_removes_the_modes_of_one_context() {
+    let mut it = Fixture::default();
+    for scope in ["s", ":.c:", ":.c:s"] {
+        it.put(&format!("/mode/{scope}"), json!({"mode": "READONLY"}));
+    }
+    assert_eq!(it.code("DELETE /mode/:.c:?recursive=true"), 0);
+    assert_eq!([it.code("GET /mode/:.c:s"), it.code("GET /mode/s")], [40409, 0]);
+    it.put("/mode", json!({"mode": "FORWARD"}));
+    assert_eq!(it.restarted().ask("GET /mode")["mode"], "FORWARD");
 }

@@ -66,7 +66,8 @@ fn an_id_that_another_registry_has_deleted_or_that_cannot_be_read_stays_taken() 
     assert_eq!(it.state.unrecorded_last_ids(), [Record::LastId(".".into(), 7)]);
     let key = br#"{"keytype":"SCHEMA","subject":"x","version":1,"magic":1}"#;
     let unreadable =
-        Record::decode(key, Some(br#"{"id":9,"schemaType":"XML","schema":"<a/>"}"#)).unwrap_err();
+        Record::decode(key, Some(br#"{"id":9,"schemaType":"XML","schema":"<a/>"}"#), Origin::default())
+            .unwrap_err();
     assert_eq!(unreadable.id, Some((".".into(), 9)));
 }
 

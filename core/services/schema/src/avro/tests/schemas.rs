@@ -124,3 +124,16 @@ fn deep_schemas_are_rejected() {
     forward.reverse();
     assert_eq!(try_parse(&Json::from(forward).to_string()).unwrap_err().kind, SchemaErrorKind::TooLarge);
 }
+
+#[test]
+fn a_generated_schema_keeps_its_text_and_meaning_when_it_is_parsed_again() {
+    let schemas = (0..200).flat_map(|seed| super::generate::Generator::new(seed).pair());
+    let valid: Vec<_> = schemas.filter_map(|json| try_parse(&json.to_string()).ok()).collect();
+    assert!(valid.len() > 200);
+    for schema in valid {
+        let [printed, normalized] =
+            [schema.text(), schema.normalized()].map(|text| try_parse(&text).unwrap());
+        assert_eq!((printed.text(), printed.meaning()), (schema.text(), schema.meaning()));
+        assert_eq!((normalized.normalized(), normalized.meaning()), (schema.normalized(), schema.meaning()));
+    }
+}

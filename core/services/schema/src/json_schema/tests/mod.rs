@@ -11,7 +11,7 @@ use crate::{Definition, Format, Policy, SchemaError};
 
 fn try_parse(text: &str) -> Result<Definition, SchemaError> {
     let definition = Definition::parse(Format::Json, text, Vec::new())?;
-    definition.check_new().map(|()| definition)
+    definition.validate(crate::Validation::Strict).map(|()| definition)
 }
 
 fn parse(json: &Json) -> Definition {

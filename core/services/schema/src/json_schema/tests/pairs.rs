@@ -2,8 +2,8 @@
 
 use super::broken;
 use super::generate::Generator;
+use crate::Policy;
 use crate::test_rng::{Rng, pair_count};
-use crate::{Definition, Format, Policy};
 
 #[test]
 fn a_compatible_reader_accepts_every_document_of_the_writer() {
@@ -12,9 +12,7 @@ fn a_compatible_reader_accepts_every_document_of_the_writer() {
     for seed in 0.. {
         let mut generator = Generator(Rng::new(seed));
         let schemas = generator.pair();
-        let [Ok(reader), Ok(writer)] =
-            schemas.each_ref().map(|it| Definition::parse(Format::Json, &it.to_string(), Vec::new()))
-        else {
+        let [Ok(reader), Ok(writer)] = schemas.each_ref().map(|it| super::try_parse(&it.to_string())) else {
             continue;
         };
         if schemas[0] == schemas[1] {
@@ -23,6 +21,10 @@ fn a_compatible_reader_accepts_every_document_of_the_writer() {
         let [reads, writes] = schemas.each_ref().map(|it| jsonschema::validator_for(it).unwrap());
         let context = || format!("seed {seed}\nreader {}\nwriter {}", schemas[0], schemas[1]);
         assert_eq!(broken(&writer, &writer, Policy::Strict), "", "{}", context());
+        for text in [writer.text(), writer.normalized()] {
+            let again = super::try_parse(&text).unwrap();
+            assert_eq!((again.text(), again.meaning()), (text, writer.meaning()), "{}", context());
+        }
         let candidates =
             (0..60).map(|at| generator.document(&schemas[1], &schemas[usize::from(at % 4 > 0)], 6));
         let written: Vec<_> = candidates.filter(|it| writes.is_valid(it)).collect();

@@ -103,7 +103,7 @@ fn a_wider_schema_reads_a_narrower_one_and_not_the_reverse() {
         let (wide, narrow) = (parse(&wide), parse(&narrow));
         assert_eq!(broken(&wide, &narrow, Policy::Strict), "", "{}", wide.text());
         assert_eq!(broken(&narrow, &wide, Policy::Strict), expected);
-        let is_excused = expected.contains("CONTENT_MODEL");
+        let is_excused = expected.contains("CONTENT_MODEL") || expected.starts_with("ADDITIONAL_PROPERTIES");
         assert_eq!(broken(&narrow, &wide, Policy::Lenient), if is_excused { "" } else { expected });
     }
 }
