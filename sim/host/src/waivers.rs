@@ -34,6 +34,8 @@ waivers! {
         "An object's state is unknown after a request for it was abandoned, was forwarded twice or reached a deposed coordinator, or its proxy has lost it.";
     CACHED_SCHEMA "cached-schema"
         "A registry can return a schema by its id just after another instance has deleted it permanently.";
+    EXPIRED_TOMBSTONE "expired-tombstone"
+        "A registry that cannot read its topic for longer than `delete.retention.ms` can miss a deletion until it restarts.";
     LATE_REQUEST "late-request"
         "A request whose outcome its sender never learned can take effect after later requests.";
     REFUSED_TASK "refused-task"

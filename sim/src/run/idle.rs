@@ -2,6 +2,7 @@
 //!
 //! A new record wakes fetches, and a new request renews metadata, so traffic hides a cluster that would stay stuck without it.
 
+use klamm_core::config::ThrottledReplicas;
 use klamm_core::image::PartitionState;
 use klamm_core::types::BrokerId;
 
@@ -23,7 +24,7 @@ pub(super) fn is_drawn(world: &World, plan: &Plan) -> bool {
 }
 
 /// Disconnects all clients until the healed nodes have done what they can.
-pub(super) fn recover(world: &mut World, healed: &[NodeId]) -> Result<(), Violation> {
+pub(super) fn recover(world: &mut World, plan: &Plan, healed: &[NodeId]) -> Result<(), Violation> {
     let healed: Vec<BrokerId> = healed.iter().map(|node| world.machines[*node].config.node_id).collect();
 
     world.disconnect_clients(true);
@@ -31,7 +32,11 @@ pub(super) fn recover(world: &mut World, healed: &[NodeId]) -> Result<(), Violat
         let image = world.newest_image()?;
         world.replicas.partitions().iter().find_map(|truth| {
             let state = image.topic(&truth.name.topic)?.partitions.get(&truth.name.partition)?;
-            Some(format!("{}: {}", truth.name, pending(truth, state, &healed)?))
+            // The client that would remove the throttle is disconnected too. The check with clients follows.
+            let config = || image.topic_config(&world.machines[0].config, &truth.name.topic);
+            let is_throttled =
+                plan.has_hard_throttle() && config().follower_throttled != ThrottledReplicas::None;
+            Some(format!("{}: {}", truth.name, pending(truth, state, &healed, is_throttled)?))
         })
     });
     world.disconnect_clients(false);
@@ -39,7 +44,7 @@ pub(super) fn recover(world: &mut World, healed: &[NodeId]) -> Result<(), Violat
 }
 
 /// The next step that the healed brokers owe a partition.
-fn pending(truth: &Truth, state: &PartitionState, healed: &[BrokerId]) -> Option<String> {
+fn pending(truth: &Truth, state: &PartitionState, healed: &[BrokerId], is_throttled: bool) -> Option<String> {
     let is_healed = |broker: &&BrokerId| healed.contains(broker);
     let Some(leader) = state.leader else {
         let eligible = state.isr.iter().chain(&state.elr).find(is_healed)?;
@@ -49,7 +54,9 @@ fn pending(truth: &Truth, state: &PartitionState, healed: &[BrokerId]) -> Option
     if let Some(broker) = state.isr.iter().find(|broker| !is_healed(broker)) {
         return Some(format!("broker {broker} is unreachable, and still in the ISR"));
     }
-    if let Some(broker) = state.replicas.iter().filter(is_healed).find(|broker| !state.isr.contains(broker)) {
+    if let Some(broker) =
+        state.replicas.iter().filter(is_healed).find(|broker| !is_throttled && !state.isr.contains(broker))
+    {
         return Some(format!("broker {broker} has not joined the ISR of broker {leader}"));
     }
     if state.isr.len() < state.replicas.len() {

@@ -53,7 +53,7 @@ pub(super) fn serve_from_core(world: &mut World, plan: &Plan) -> Result<(), Viol
         },
     );
     let is_idle = idle::is_drawn(world, plan);
-    let served = served.and_then(|()| if is_idle { idle::recover(world, &core) } else { Ok(()) });
+    let served = served.and_then(|()| if is_idle { idle::recover(world, plan, &core) } else { Ok(()) });
     let served = served.and_then(|()| serve(world, plan, &core));
     match served {
         Err(violation)

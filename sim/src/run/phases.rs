@@ -74,7 +74,7 @@ pub(super) fn play(world: &mut World, plan: &Plan) -> Result<(), Violation> {
     liveness::serve_from_core(world, plan)?;
     if idle::is_drawn(world, plan) {
         world.heal();
-        idle::recover(world, &Vec::from_iter(0..plan.machines.len()))?;
+        idle::recover(world, plan, &Vec::from_iter(0..plan.machines.len()))?;
     }
     finish(world, plan.luck, &plan.brokers(), |_| Ok(())).map(drop)
 }

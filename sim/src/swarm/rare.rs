@@ -17,6 +17,8 @@ const TWINS_CHANCE: u32 = 600_000;
 const LAG_CHANCE: u32 = 200_000;
 /// So many of a million throttled reassignments have a low rate.
 const HARD_THROTTLE_CHANCE: u32 = 600_000;
+/// That rate at most, in bytes per second.
+const HARD_THROTTLE_MAX: u64 = 20_000;
 /// So many of a million runs that damage the only copy spare the metadata.
 const SPARED_METADATA_CHANCE: u32 = 850_000;
 /// Longer intervals between snapshots are those of runs that have turned them off.
@@ -48,11 +50,16 @@ pub(super) fn snapshot_often(
 pub(super) fn throttle_hard(random: &mut Stream, workload: &mut Workload) {
     let throttle = workload.mover.as_mut().and_then(|mover| mover.throttle.as_mut());
     if let Some(rate) = throttle.filter(|_| random.chance(HARD_THROTTLE_CHANCE)) {
-        *rate = random.scaled(2_000, 20_000);
+        *rate = random.scaled(2_000, HARD_THROTTLE_MAX);
     }
 }
 
 impl Plan {
+    /// Whether a throttled replica may need longer to catch up than a check waits.
+    pub(crate) fn has_hard_throttle(&self) -> bool {
+        self.workload.mover.iter().filter_map(|mover| mover.throttle).any(|rate| rate <= HARD_THROTTLE_MAX)
+    }
+
     /// Whether damage to the only copy hits only the files of partitions. After damage to the metadata, little is left to check.
     pub(crate) fn spares_metadata(&self) -> bool {
         Stream::new(self.seed, "spared metadata").chance(SPARED_METADATA_CHANCE)

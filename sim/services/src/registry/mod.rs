@@ -41,7 +41,7 @@ bugs! {
 }
 
 /// The intervals of a cleaner that removes a tombstone within a short outage.
-const EAGER_MS: i64 = 100;
+pub(crate) const EAGER_MS: i64 = 100;
 
 pub(crate) struct Registries;
 

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use klamm_service::{CloseReason, Event, ExchangeId, Halt, HttpEffect, HttpInput};
 use klamm_sim_host::routes::Routes;
-use klamm_sim_host::waivers::{CACHED_SCHEMA, STALE_READ};
+use klamm_sim_host::waivers::{CACHED_SCHEMA, EXPIRED_TOMBSTONE, STALE_READ};
 use klamm_sim_host::{CheckCode, Checker, Ending, Observation, Origin, Stage};
 
 use super::CLIENTS;
 use super::model::Model;
 use super::operation::{Answer, Kind, Operation};
+use super::tombstones::Tombstones;
 use crate::registry::is_misleading;
 use crate::support::{ERROR, event, field};
 
@@ -84,6 +85,7 @@ impl Context {
 #[derive(Debug)]
 pub(super) struct SubjectsChecker {
     routes: Routes,
+    tombstones: Tombstones,
     contexts: BTreeMap<u64, Context>,
     /// The writes that a client or a forwarding instance has sent, until their outcome.
     writes: BTreeMap<(Origin, ExchangeId), Operation>,
@@ -97,6 +99,7 @@ impl SubjectsChecker {
         let (contexts, writes, current, final_writes) = Default::default();
         Self {
             routes: Routes::declare(stage, klamm_registry::routes()),
+            tombstones: Tombstones::default(),
             contexts,
             writes,
             current,
@@ -127,6 +130,9 @@ impl SubjectsChecker {
         if explaining.is_empty()
             && !stage.waives(if is_cached { &CACHED_SCHEMA } else { &STALE_READ }, is_old)
         {
+            if stage.waives(&EXPIRED_TOMBSTONE, self.tombstones.is_missed(&operation.name(None))) {
+                return;
+            }
             let possible: BTreeSet<String> = context
                 .candidates
                 .iter()
@@ -153,6 +159,7 @@ fn describe(answer: &Answer) -> String {
 
 impl Checker for SubjectsChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
+        self.tombstones.observe(stage, origin, observation);
         match observation {
             Observation::HttpSent(id, HttpEffect::Request(head, _)) => {
                 let operation = Operation::of(&head.uri).expect("an instance forwards the query too");

@@ -7,6 +7,7 @@ mod checker;
 mod model;
 mod operation;
 mod schemas;
+mod tombstones;
 
 use klamm_core::config::Config;
 use klamm_registry::{CompatibilityLevel, RegistryConfig, RegistryFlaw};

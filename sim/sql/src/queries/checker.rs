@@ -1,8 +1,10 @@
 //! After the faults, the results must become right and stay so. Then the first query is dropped, which must remove only its topics.
 
 use klamm_service::{DEFAULT_CLUSTER, Direction, KeyRange, MemoryStore, Metrics, Store, Str};
-use klamm_sim_host::waivers::INCOMPLETE_DROP;
+use klamm_sim_host::waivers::{INCOMPLETE_DROP, LATE_REQUEST};
 use klamm_sim_host::{CheckCode, Checker, Observation, Origin, Stage, Time, committed_records};
+use klamm_wire::Uuid;
+use klamm_wire::messages::Request;
 
 use super::generate::Query;
 use super::input::MALFORMED;
@@ -32,6 +34,9 @@ pub(super) struct QueriesChecker {
     topics: Option<Vec<Str>>,
     /// Whether a server has reported that it could not delete the topic of that query.
     is_drop_incomplete: bool,
+    /// The id of that topic, and whether a request to create it has had no response.
+    dropped_id: Option<Uuid>,
+    is_creation_abandoned: bool,
     look_at: Time,
     /// What was last found unfinished, and when.
     awaited: (String, Time),
@@ -40,7 +45,18 @@ pub(super) struct QueriesChecker {
 impl QueriesChecker {
     pub(super) fn new(queries: [Query; 2], agenda: Shared<Agenda>, readings: Shared<Readings>) -> Self {
         let (health, topics, look_at, awaited) = Default::default();
-        Self { queries, agenda, readings, health, topics, is_drop_incomplete: false, look_at, awaited }
+        Self {
+            queries,
+            agenda,
+            readings,
+            health,
+            topics,
+            is_drop_incomplete: false,
+            dropped_id: None,
+            is_creation_abandoned: false,
+            look_at,
+            awaited,
+        }
     }
 
     fn look(&self, stage: &mut Stage) -> Option<String> {
@@ -81,6 +97,10 @@ impl QueriesChecker {
         Some(difference)
     }
 
+    fn is_created_late(&self, stage: &Stage) -> bool {
+        self.is_creation_abandoned && first_topic_id(stage) != self.dropped_id
+    }
+
     fn look_at_topics(&self, stage: &mut Stage) -> Option<String> {
         let dropped = self.queries[0].name;
         let is_dropped = |topic: &&Str| ***topic == *dropped || owner(topic) == Some(dropped);
@@ -91,9 +111,13 @@ impl QueriesChecker {
         }
         now.iter()
             .filter(is_dropped)
-            .find(|topic| !(self.is_drop_incomplete && ***topic == *dropped))
+            .find(|topic| !((self.is_drop_incomplete || self.is_created_late(stage)) && ***topic == *dropped))
             .map(|topic| format!("the topic {topic} is left after {dropped} was dropped"))
     }
+}
+
+fn first_topic_id(stage: &Stage) -> Option<Uuid> {
+    Some(stage.newest_image(0)?.topic(NAMES[0])?.id)
 }
 
 /// The query whose id is a part of this name.
@@ -126,6 +150,9 @@ fn topics(stage: &Stage) -> Vec<Str> {
 impl Checker for QueriesChecker {
     fn observe(&mut self, stage: &mut Stage, origin: &Origin, observation: Observation<'_>) {
         self.health.observe(stage, origin, observation);
+        if let Observation::Abandoned(Request::CreateTopics(request)) = observation {
+            self.is_creation_abandoned |= request.topics.iter().any(|topic| *topic.name == *NAMES[0]);
+        }
         self.is_drop_incomplete |= matches!(observation, Observation::Event(event) if event.name == "the topic of a dropped source may be left");
     }
 
@@ -147,6 +174,7 @@ impl Checker for QueriesChecker {
                 if stage.has_bug(DROPS_BY_PREFIX.name) { &self.queries[..] } else { &self.queries[..1] };
             self.agenda.lock().extend(dropped.iter().map(Query::delete));
             (self.topics, self.awaited.1) = (Some(topics(stage)), now);
+            self.dropped_id = first_topic_id(stage);
         }
         Some(self.health.explain(&self.awaited.0))
     }
@@ -170,6 +198,7 @@ impl Checker for QueriesChecker {
         assert!(
             !topics(stage).contains(&NAMES[0].into())
                 || stage.waives(&INCOMPLETE_DROP, self.is_drop_incomplete)
+                || stage.waives(&LATE_REQUEST, self.is_created_late(stage))
         );
         stage.compared(BATCH, self.queries.iter().map(|query| query.expected.len()).sum());
         stage.compared(UNRELATED, self.topics.iter().flatten().count());
