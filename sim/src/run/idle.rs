@@ -81,12 +81,13 @@ mod tests {
     #[test]
     fn a_follower_that_never_rejoins_is_found() {
         let found = (1..=10).any(|seed| {
-            let mut world = world_after(seed, &Options { size: Size::Many, ..Options::default() }, u64::MAX);
+            let options = Options { size: Size::Many, ..Options::default() };
+            let mut world = world_after(seed, &options, u64::MAX);
             let all = Vec::from_iter(0..world.machines.len());
             world.heal_core(&all[..all.len() - 1], Rest::Down);
             world.run_until(world.now().after_ms(10_000), |_| false);
             world.patience_ms = 2_000;
-            recover(&mut world, &all)
+            recover(&mut world, &options.plan(seed), &all)
                 .is_err_and(|violation| violation.sentence.contains("has not joined the ISR"))
         });
         assert!(found);

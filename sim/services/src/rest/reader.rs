@@ -9,6 +9,8 @@ use super::{EMPTY_TOPIC, TOPIC};
 use crate::support::within;
 
 const RIVAL_ROUNDS: u32 = 5;
+/// Enough empty polls to join a group, also after the initial rebalance delay.
+const JOIN_POLLS: u32 = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
@@ -44,6 +46,8 @@ pub(super) struct Reader {
     next: Vec<i64>,
     is_committed: bool,
     rounds: u32,
+    /// The empty polls to accept before the instance may be replaced again.
+    patience: u32,
 }
 
 impl Reader {
@@ -58,6 +62,7 @@ impl Reader {
             next: vec![0; partitions as usize],
             is_committed: true,
             rounds: 0,
+            patience: 0,
         }
     }
 
@@ -136,10 +141,14 @@ impl Reader {
                 (*next, self.is_committed) = (offset + 1, false);
             }
         }
-        match (self.is_committed, records.is_empty() && cx.rng.below(4) == 0) {
+        self.patience = if records.is_empty() { self.patience.saturating_sub(1) } else { 0 };
+        match (self.is_committed, records.is_empty() && cx.rng.below(4) == 0 && self.patience == 0) {
             (false, _) => Step::Commit,
             // A delayed request may have taken the last records, or have replaced the instance by one without partitions.
-            (true, true) => Step::Delete,
+            (true, true) => {
+                self.patience = if self.role == Role::Subscribed { JOIN_POLLS } else { 0 };
+                Step::Delete
+            }
             (true, false) => Step::Poll,
         }
     }
