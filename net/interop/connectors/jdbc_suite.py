@@ -201,7 +201,7 @@ def refused_records(case):
            ("needed", None), ("unknown", 1), *case.either([("code", "\0")], [])]
     good = {"tiny": 1, "code": "äöü", "price": 1.5, "stamp": "2024-01-01T01:00:00+01:00", "needed": 1}
     case.produce(*((key, {**good, **dict([bad[key // 20]] * (key % 20 == 7))}) for key in range(20 * len(bad))))
-    case.start(SINK, {**UPSERT, **dead_letters(case)})
+    case.start(SINK, {**UPSERT, **dead_letters(case), "klamm.exact.values": "true"})
     case.expect("SELECT count(*), min(id), max(code), max(price), max(stamp) FROM @",
                 [[str(19 * len(bad)), "0", "äöü", "1.50", "2024-01-01 00:00:00"]])
     for (column, _), reason in zip(bad, reasons(case, len(bad))):
@@ -214,6 +214,26 @@ def refused_records(case):
     case.produce((1002, {**good, "price": 100}), (1003, good))
     true("price" in case.trace(), "the trace names the column")
     equal(case.sql(f"SELECT max(id) FROM {case.name}"), [["1001"]], "nothing is written after the refused record")
+
+
+@on("postgres", "mysql")
+def rounding_is_the_servers(case):
+    numbers = [0.1 + 0.2, 2.5, 3.5, -2.5, 1.005, -0.004]
+    rows = ", ".join(f"({at}, " + ", ".join([f"CAST({it!r} AS DOUBLE PRECISION)"] * 2) + ")" for at, it in enumerate(numbers))
+    case.sql(f"CREATE TABLE {case.name} (id integer PRIMARY KEY, whole integer, price numeric(4,2)); INSERT INTO {case.name} VALUES {rows}")
+    expected = case.sql(f"SELECT * FROM {case.name} ORDER BY id; DELETE FROM {case.name}")
+    case.produce(*((at, {"whole": it, "price": it}) for at, it in enumerate(numbers)))
+    case.start(SINK, UPSERT)
+    case.expect("SELECT * FROM @ ORDER BY id", expected)
+
+
+@on("postgres", "mysql")
+def values_as_the_drivers_give_them(case):
+    case.sql(case.either(f"CREATE TABLE {case.name} AS SELECT '-1234.50'::money a, '01:00:01+01'::timetz b",
+                         f"SET sql_mode = ''; CREATE TABLE {case.name} (a date NOT NULL, b datetime); INSERT INTO {case.name} VALUES (0, 0)"))
+    url = case.database.url + case.either("", "?serverTimezone=Asia/Shanghai&zeroDateTimeBehavior=convertToNull")
+    case.start(SOURCE, {"mode": "bulk", "table.whitelist": case.name, "connection.url": url, "connection.ds.pool.size": 5})
+    equal(values(f"from_{case.name}", 1), [case.either({"a": -1234.5, "b": 1000}, {"a": None, "b": None})], "the row")
 
 
 @on("postgres", "mariadb")

@@ -213,13 +213,13 @@ def undeliverable():
     cases = {
         "statement": ("SET binlog_format = STATEMENT; UPDATE items SET n = 1", "statement.items", "binlog_format=ROW"),
         "minimal": ("SET binlog_row_image = MINIMAL; UPDATE items SET n = 1", "minimal.items", "binlog_row_image=FULL"),
-        "charset": ("ALTER TABLE items ADD t TEXT CHARSET koi8r; UPDATE items SET n = 1", "column t of table charset.items", "koi8r"),
+        "charset": ("ALTER TABLE items ADD t TEXT CHARSET hp8; UPDATE items SET n = 1", "column t of table charset.items", "hp8"),
         "huge": ("ALTER TABLE items MODIFY n BIGINT UNSIGNED; UPDATE items SET n = ~0", "column n of table huge.items", "precise"),
         "unlogged": ("SET sql_log_bin = 0; ALTER TABLE items ADD a INT FIRST; SET sql_log_bin = 1; UPDATE items SET n = 1", "unlogged.items", "recovery"),
     }
     for name, (statements, *reasons) in cases.items():
         items(name)
-        with connector(name):
+        with connector(name, config(name, event_converting_failure_handling_mode="fail")):
             changes(name, 1)
             server().sql(f"INSERT INTO items VALUES (2, 0); {statements}", name)
             fails(name, *reasons)
@@ -228,6 +228,33 @@ def undeliverable():
                 klamm("topic", "delete", "-b", platform().bootstrap, f"history-{name}")
                 repair(name, snapshot_mode="recovery")
                 equal(changes(name, 4)[3]["value"]["after"], {"a": None, "id": 2, "n": 1}, "the row after the recovery")
+
+
+@check("failure-handling-modes", limit=180)
+def failure_modes():
+    skipping = {"event_converting_failure_handling_mode": "fail", "event_processing_failure_handling_mode": "skip"}
+    expected = [{"id": 2, "n": -1, "b": False}, {"id": 3, "n": 0, "b": True}, {"id": 4, "n": 0, "b": False}]
+    for name, keys, first in (("replaced", {}, 0), ("skipped", skipping, 2)):
+        items(name)
+        with connector(name, config(name, **keys)):
+            changes(name, 1)
+            server().sql("ALTER TABLE items MODIFY n BIGINT UNSIGNED, ADD b BOOL; INSERT INTO items VALUES (2, ~0, 0), (3, 0, 2), (4, 0, 0)", name)
+            equal([it["value"]["after"] for it in changes(name, 4 - first)[1:]], expected[first:], "the rows")
+            true(all(f"column {column} of table {name}.items" in worker().log() for column in "nb"), "one is not logged")
+
+
+@check("only-a-present-unique-index-gives-the-key", limit=180)
+def unique_indexes():
+    steps = [("CREATE TABLE t (a INT NOT NULL, b INT NOT NULL, KEY (a, b), UNIQUE (a), CONSTRAINT named UNIQUE (b))", ["a"]),
+             ("DROP INDEX a ON t", ["a"]), ("ALTER TABLE t DROP KEY a_2, RENAME INDEX named TO other", ["b"]),
+             ("ALTER TABLE t ADD PRIMARY KEY (a)", ["a"]), ("ALTER TABLE t DROP PRIMARY KEY", ["b"]),
+             ("ALTER TABLE t DROP CONSTRAINT OTHER", []), ("CREATE UNIQUE INDEX i USING BTREE ON t (b, a)", ["b", "a"]), ("DROP INDEX i ON t", [])]
+    items("indexed")
+    with connector("indexed", config("indexed", database_initial_statements="DO ';;'; CREATE DATABASE IF NOT EXISTS greeted")):
+        changes("indexed", 1)
+        server().sql("".join(f"{statement}; INSERT INTO t VALUES ({at}, {at});" for at, (statement, _) in enumerate(steps)), "indexed")
+        equal([list(it["key"] or {}) for it in changes("indexed", len(steps), "t")], [key for _, key in steps], "the keys")
+    equal(server().sql("SHOW DATABASES LIKE 'greeted'"), [["greeted"]], "the effect of the initial statements")
 
 
 def purged_binlog(name):

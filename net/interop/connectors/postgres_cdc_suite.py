@@ -145,7 +145,7 @@ def idle_and_lost_slot():
 def validation():
     items("guarded")
     server().sql("CREATE ROLE \"o'reader\" LOGIN PASSWORD 'pw4711'; CREATE TABLE guarded.odd (id int PRIMARY KEY, at pg_lsn)")
-    keys = config("guarded", database_user="o'reader", database_password="pw4711", publication_name="guarded")
+    keys = config("guarded", database_user="o'reader", database_password="pw4711", publication_name="guarded", event_converting_failure_handling_mode="fail")
     refuses({**keys, "database.password": "wrong"}, "password authentication failed")
     refuses({**keys, "publication.autocreate.mode": "disabled"}, "Run CREATE PUBLICATION")
     message = refuses(keys, "column at of table guarded.odd has the type pg_lsn", "GRANT SELECT", "ALTER ROLE", "CREATE PUBLICATION")
@@ -215,7 +215,7 @@ def snapshot_modes():
 @check("bad-values-and-old-changes", limit=180)
 def bad_values():
     items("late")
-    put(worker().url, "late", config("late"))
+    put(worker().url, "late", config("late", event_converting_failure_handling_mode="fail"))
     changes("late", 1)
     stop("late")
     server().sql("INSERT INTO late.items VALUES (2, NULL); UPDATE late.items SET n = 1; "
@@ -228,6 +228,40 @@ def bad_values():
     equal([it["value"]["after"] for it in changes("late", 5)[1::3]], [{"id": 2, "n": None}, {"id": 3, "n": 1, "price": "NAN"}], "the rows")
     equal(summary(changes("late", 1, "gone")), [("c", 1)], "the change of a dropped table")
     equal(changes("late", 1, "moods")[0]["value"]["after"], {"moods": ["sad", None]}, "an array of enums")
+
+
+@check("failure-handling-modes-short", limit=180)
+def failure_modes():
+    skipping = {"event_converting_failure_handling_mode": "fail", "event_processing_failure_handling_mode": "warn"}
+    bad = [{"id": 1, "price": None, "grid": [1]}, {"id": 3, "price": "AQ==", "grid": None}]
+    good = [{"id": key, "price": "AQ==", "grid": [1]} for key in (2, 4)]
+    for name, keys, expected, metric in (("replaced", {}, bad + good, "replaced_values"), ("skipped", skipping, good, "skipped_changes")):
+        server().sql(f"CREATE SCHEMA {name}; CREATE TABLE {name}.items (id int PRIMARY KEY, price numeric(5) NOT NULL, grid int[]); "
+                     f"INSERT INTO {name}.items VALUES (1, 'NaN', ARRAY[1]), (2, 1, ARRAY[1])")
+        put(worker().url, name, config(name, **keys))
+        await_streaming(name)
+        server().sql(f"INSERT INTO {name}.items VALUES (3, 1, ARRAY[[1], [2]]), (4, 1, ARRAY[1])")
+        equal([it["value"]["after"] for it in changes(name, len(expected))], sorted(expected, key=lambda it: it["id"]), "the rows")
+        line = f'klamm_connect_capture_{metric}_total{{connector="{name}"}} 2'
+        until(lambda: line in request("GET", f"{worker().url}/metrics").body.decode(), "both are counted")
+        true(all(f"column {column} of table {name}.items" in worker().log() for column in ("price", "grid")), "one is not logged")
+        request("DELETE", f"{worker().url}/connectors/{name}", status=204)
+
+
+@check("partitions-and-partial-indexes-short", limit=180)
+def partitions_and_indexes():
+    server().sql("CREATE SCHEMA parts; CREATE TABLE parts.items (id int PRIMARY KEY) PARTITION BY RANGE (id); "
+                 "CREATE TABLE parts.rest PARTITION OF parts.items DEFAULT; INSERT INTO parts.items VALUES (1); "
+                 "CREATE TABLE parts.users AS SELECT 1 id, true gone; CREATE UNIQUE INDEX ON parts.users (id) WHERE NOT gone")
+    keys = config("parts", table_include_list="parts.items,parts.users", publication_name="parts", publication_autocreate_mode="filtered")
+    refuses(keys, "publish.via.partition.root=true")
+    put(worker().url, "parts", {**keys, "publish.via.partition.root": "true", "slot.drop.on.stop": "true"})
+    equal(changes("parts", 1, "users")[0]["key"], None, "the key from a partial index")
+    server().sql("INSERT INTO parts.items VALUES (2)")
+    equal(summary(changes("parts", 2)), [("r", 1), ("c", 2)], "the events")
+    refuses({**keys, "table.include.list": "parts.rest", "publication.autocreate.mode": "disabled"}, "publish.via.partition.root=false")
+    request("DELETE", f"{worker().url}/connectors/parts", status=204)
+    until(lambda: slot("parts", "count(*)") == "0", "the slot is dropped")
 
 
 @check("crashes-under-load", limit=400)

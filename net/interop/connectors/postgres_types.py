@@ -71,9 +71,12 @@ def inserts(first: int) -> str:
     return "".join(f"INSERT INTO {table} VALUES ({', '.join([str(first + offset), *values])});\n" for table, offset, values in rows)
 
 
-TABLES = (
-    """CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE PUBLICATION dbz_publication FOR ALL TABLES;
+EXTENSIONS = """
+    CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE PUBLICATION dbz_publication FOR ALL TABLES;
     CREATE TYPE mood AS ENUM ('sad', 'it''s, fine', 'happy'); CREATE DOMAIN positive AS integer; CREATE DOMAIN price AS numeric(6,2);
+    """
+TABLES = (
+    EXTENSIONS + """
     CREATE TABLE keyed (b integer, name text NOT NULL, a text, PRIMARY KEY (a, b)); INSERT INTO keyed VALUES (1, 'one', 'x');
     CREATE TABLE whole (id integer PRIMARY KEY, name text, hidden text); ALTER TABLE whole REPLICA IDENTITY FULL;
     CREATE TABLE keyless (n integer); ALTER TABLE keyless REPLICA IDENTITY FULL; INSERT INTO keyless VALUES (1), (2), (3);

@@ -14,6 +14,7 @@ import subprocess
 import urllib.parse
 
 from buckets import Bucket, Imitation
+from capturing import failure
 from connectors import JSON, owners, properties, put, tasks, until
 from servers import S3, Certificates, free_port
 from support import ROOT, WORK, Platform, Server, klamm, request, write
@@ -167,6 +168,29 @@ def validation():
     # MinIO checks If-Match only if the object exists.
     written = {**bucket().objects("accepted"), **bucket().objects("refused")}
     true(written in ({}, {"accepted/_klamm/accepted/.probe": b""}), f"validation has written {written}")
+
+
+@check("a-recreated-topic-with-older-records-short", limit=180)
+def recreated_topic():
+    produce("replayed", [{"n": 1}, {"n": 2}])
+    run(sink("replayed"), 2)
+    klamm("topic", "delete", "-b", bootstrap(), "replayed")
+    klamm("topic", "create", "-b", bootstrap(), "replayed")
+    with Server("rest", "serve", "--config", write("rest.properties", {"bootstrap.servers": bootstrap(), "listeners": "http://127.0.0.1:0"})) as proxy:
+        cluster = request("GET", f"{proxy.url}/v3/clusters", status=200).json()["data"][0]["cluster_id"]
+        earlier = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
+        record = {"value": {"type": "JSON", "data": {"n": 3}}, "timestamp": earlier.strftime("%Y-%m-%dT%H:%M:%SZ")}
+        request("POST", f"{proxy.url}/v3/clusters/{cluster}/topics/replayed/records", record, status=200)
+    put(worker().url, "replayed", sink("replayed"))
+    true("created again" in failure(worker().url, "replayed"), "the trace names another cause")
+
+
+@check("a-null-is-not-replaced-by-its-default", limit=180)
+def null_with_default():
+    schema = {"type": "struct", "fields": [{"field": "a", "type": "string", "optional": True, "default": "x"}]}
+    produce("nulls", [{"schema": schema, "payload": {"a": None}}])
+    run(sink("nulls", **WITH_SCHEMAS, **{"value.converter.replace.null.with.default": "false"}), 1)
+    equal(lines(bucket().objects("nulls/nulls/")), [{"a": None}], "the record")
 
 
 def exactly_once(name, rounds, records, disturb):

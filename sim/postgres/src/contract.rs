@@ -241,7 +241,7 @@ fn description(subject: &mut dyn Subject) {
     let (session, ..) = set_up(subject);
     let tables = sql(subject, &session, catalog::TABLES, &[NAME]);
     let (oid, table) = tables[0].split_once(' ').unwrap();
-    assert_eq!((tables.len(), table), (1, "public items f t t t f t"));
+    assert_eq!((tables.len(), table), (1, "public items f t t t f t NULL f"));
     let columns = sql(subject, &session, catalog::COLUMNS, &[&format!("{{{oid}}}")]);
     assert_eq!(columns, [format!("{oid} id 23 -1 t NULL 1"), format!("{oid} value 23 -1 f NULL NULL")]);
     assert_eq!(sql(subject, &session, catalog::TYPES, &["{}", "{23}"]), ["23 int4 b 0 -1 NULL"]);

@@ -70,7 +70,7 @@ impl Server {
             }
             catalog::PUBLICATION => self.has_publication.then(|| "t".to_owned()).into_iter().collect(),
             catalog::TABLES => tables
-                .map(|(oid, table)| format!("{oid} public {} f t t t f {published}", table.name))
+                .map(|(oid, table)| format!("{oid} public {} f t t t f {published} NULL f", table.name))
                 .collect(),
             catalog::COLUMNS => tables.flat_map(|(oid, table)| columns(oid, table)).collect(),
             catalog::TYPES => {

@@ -60,6 +60,36 @@ impl WorkerConfig {
         ))?;
         validate(self, &self.runner, catalog, config, &values)?.refusal().map_or(Ok(()), Err)
     }
+
+    /// The errors and the warnings of a connector, without config providers and without its server. Converters and transforms are
+    /// also checked if the class is missing.
+    #[doc(hidden)]
+    pub fn review_connector(
+        &self,
+        catalog: &Catalog,
+        config: &Config,
+    ) -> (Vec<ConfigError>, Vec<ConfigError>) {
+        let Some(class) = class_of(catalog, config) else {
+            let (mut errors, common) = (klamm_connect_transforms::check(config), definition(None, config));
+            let secrets = Mask::new(&common, &[]).secrets(config, &Resolved::default());
+            errors.iter_mut().for_each(|error| error.message = secrets.scrub(&error.message));
+            errors.insert(0, ConfigError::new("connector.class", missing_class(config)));
+            return (errors, Vec::new());
+        };
+        match validate(self, &self.runner, catalog, config, &Resolved::default()) {
+            Ok(Validation { errors, warnings, .. }) => (errors, warnings),
+            Err(reason) => (vec![ConfigError::new(class.name(), reason)], Vec::new()),
+        }
+    }
+}
+
+fn missing_class(config: &Config) -> String {
+    let Some(name) = config.get("connector.class") else {
+        return "The configuration has no connector.class".into();
+    };
+    let is_untestable = ["oracle", "sqlserver"].iter().any(|word| name.to_ascii_lowercase().contains(word));
+    let reason = if is_untestable { ", because the project has no such server to test it with" } else { "" };
+    format!("The connector class {} is not supported{reason}", shortened(name))
 }
 
 pub(crate) fn class_of<'a>(catalog: &'a Catalog, config: &Config) -> Option<&'a dyn ConnectorClass> {
@@ -99,10 +129,7 @@ pub(crate) fn validate(
 
 fn unsupported(catalog: &Catalog, config: &Config) -> String {
     let supported: Vec<&str> = catalog.classes().iter().map(|class| class.name()).collect();
-    let problem = match config.get("connector.class") {
-        Some(name) => format!("The connector class {} is not supported", shortened(name)),
-        None => "The configuration has no connector.class".into(),
-    };
+    let problem = missing_class(config);
     format!(
         "{problem}. Supported classes: {}. To use another class, run Apache Kafka's Connect with Klamm as its cluster.",
         supported.join(", ")

@@ -1,5 +1,6 @@
 //! SQL sessions on PostgreSQL, MySQL and MariaDB.
 
+mod hosts;
 pub(crate) mod mysql;
 mod mysql_rows;
 mod mysql_tls;
@@ -49,7 +50,7 @@ enum Driver {
 /// Executes a call. Every failure is a reply with a [`SqlError`].
 pub(crate) async fn execute(call: &SqlCall) -> Result<Reply, CallError> {
     let result = match call {
-        SqlCall::Connect(target) => connect(target).await.map(Reply::new),
+        SqlCall::Connect(target) => hosts::connect(target).await.map(Reply::new),
         SqlCall::Execute(session, _)
         | SqlCall::Transaction(session, _)
         | SqlCall::Query { session, .. }

@@ -85,7 +85,7 @@ fn options(target: &Target, ssl: Option<SslOpts>) -> OptsBuilder {
         .ssl_opts(ssl)
         .client_found_rows(true)
         .stmt_cache_size(STATEMENTS_MAX)
-        .init(vec![SETTINGS])
+        .init(target.initial_statements.iter().map(String::as_str).chain([SETTINGS]).collect())
 }
 
 pub(super) struct Connection {

@@ -89,7 +89,9 @@ impl Connection {
         let version = connection.parameter("server_version").unwrap_or_default().to_owned();
         let task = tokio::spawn(connection).abort_handle();
         let mut opened = Self { client, task, is_busy: false, prepared: BTreeMap::new(), result: None };
-        opened.execute(&Statement::new(SETTINGS)).await?;
+        for sql in target.initial_statements.iter().map(String::as_str).chain([SETTINGS]) {
+            opened.execute(&Statement::new(sql)).await?;
+        }
         if let Some(path) = &target.search_path {
             let sql = "SELECT pg_catalog.set_config('search_path', $1, false)";
             opened.execute(&Statement::with(sql, vec![path.as_str().into()])).await?;

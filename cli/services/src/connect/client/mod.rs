@@ -1,6 +1,7 @@
 //! The commands that call a Connect worker's REST API, and the dry run of a connector's transforms.
 
 mod api;
+mod check;
 mod connectors;
 mod dry_run;
 pub(crate) mod file;
@@ -62,6 +63,10 @@ pub enum Command {
         klamm connect dry-run orders-source.json --input samples.jsonl\n\n\
         Nothing is written, committed or registered. A record that fails gives the exit code 3.")]
     DryRun(Box<dry_run::DryRun>),
+    /// Tells which connector files Klamm can run, and what the others need, without a worker
+    #[command(after_help = "Examples:\n  klamm connect check connectors/*.json\n\n\
+        No server is contacted. A file that cannot run gives the exit code 3.")]
+    Check(check::Check),
 }
 
 /// A connector on a worker.
@@ -122,6 +127,7 @@ impl Command {
             Self::Delete(connector) => connectors::delete(context, &connector),
             Self::Offsets(offsets) => offsets.run(context),
             Self::Validate(submission) => connectors::validate(context, &submission),
+            Self::Check(check) => check.run(context),
             Self::DryRun(dry_run) => dry_run.run(context),
         }
     }

@@ -103,12 +103,15 @@ pub struct SinkRecord {
     pub partition: i32,
     /// Its offset there.
     pub offset: i64,
+    /// The id of that topic, if the cluster has ids. A topic that is created again has another.
+    #[doc(hidden)]
+    pub topic_id: Option<klamm_wire::Uuid>,
 }
 
 impl SinkRecord {
     /// A record with its position in Kafka.
     pub fn new(record: Record, topic: Str, partition: i32, offset: i64) -> Self {
-        Self { record, topic, partition, offset }
+        Self { record, topic, partition, offset, topic_id: None }
     }
 }
 

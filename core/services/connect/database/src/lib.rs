@@ -8,6 +8,8 @@
 mod calls;
 mod dialect;
 mod error;
+mod placeholder;
+mod properties;
 mod rows;
 mod target;
 mod url;
@@ -17,3 +19,8 @@ pub use dialect::{Dialect, TableName};
 pub use error::{SqlError, SqlErrorKind};
 pub use rows::{Column, Row, Rows, RowsBuilder};
 pub use target::Target;
+#[doc(hidden)]
+pub use {
+    placeholder::Placeholder,
+    properties::{Role, ZeroDates},
+};

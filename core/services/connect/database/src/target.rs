@@ -8,6 +8,7 @@ use klamm_connect_api::Access;
 use klamm_connect_api::remote::{Tls, TlsMode};
 
 use crate::dialect::Dialect;
+use crate::properties::{self, Role, ZeroDates};
 
 /// Properties of the JDBC drivers that change neither the data nor the security of a connection.
 const WITHOUT_EFFECT: &[&str] = &[
@@ -17,7 +18,10 @@ const WITHOUT_EFFECT: &[&str] = &[
     "binaryTransfer",
     "cachePrepStmts",
     "cacheServerConfiguration",
+    "characterEncoding",
+    "characterSetResults",
     "connectTimeout",
+    "tinyInt1isBit",
     "defaultFetchSize",
     "defaultRowFetchSize",
     "loggerLevel",
@@ -46,13 +50,12 @@ const FIXED: &[(&str, &[&str])] = &[
     ("allowLoadLocalInfile", &["false"]),
     ("allowPublicKeyRetrieval", &["true"]),
     ("channelBinding", &["disable", "prefer"]),
-    ("characterEncoding", &["UTF-8", "utf8", "utf8mb4"]),
-    ("connectionTimeZone", &["UTC", "GMT", "Etc/UTC", "+00:00"]),
     ("gssEncMode", &["disable", "allow"]),
-    ("serverTimezone", &["UTC", "GMT", "Etc/UTC", "+00:00"]),
-    ("targetServerType", &["any"]),
-    ("tinyInt1isBit", &["true"]),
+    ("readOnly", &["false"]),
+    ("yearIsDateType", &["true"]),
 ];
+
+const UTC_NAMES: &[&str] = &["UTC", "GMT", "Etc/UTC", "+00:00"];
 
 /// What a session connects to. `Debug` shows no password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +83,19 @@ pub struct Target {
     pub options: Option<String>,
     /// The time after which a call fails, and its connection is closed.
     pub timeout: Option<Duration>,
+    /// The further hosts and ports of a URL, in the order in which SQL sessions try them.
+    #[doc(hidden)]
+    pub other_hosts: Vec<(String, u16)>,
+    #[doc(hidden)]
+    pub role: Role,
+    #[doc(hidden)]
+    pub zero_dates: ZeroDates,
+    /// Each new SQL session runs them, before its own settings.
+    #[doc(hidden)]
+    pub initial_statements: Vec<String>,
+    /// About properties that have no effect.
+    #[doc(hidden)]
+    pub warnings: Vec<String>,
 }
 
 impl Target {
@@ -97,6 +113,11 @@ impl Target {
             search_path: None,
             options: None,
             timeout: None,
+            other_hosts: Vec::new(),
+            role: Role::Any,
+            zero_dates: ZeroDates::Fail,
+            initial_statements: Vec::new(),
+            warnings: Vec::new(),
         }
     }
 
@@ -116,8 +137,8 @@ impl Target {
                 Ok(false) => self.set(&key, value),
                 other => other,
             };
-            match known.and_then(|is_known| if is_known { Ok(()) } else { check_other(name, value) }) {
-                Ok(()) => {}
+            match known.and_then(|is_known| if is_known { Ok(None) } else { check_other(name, value) }) {
+                Ok(warning) => self.warnings.extend(warning),
                 Err(reason) => {
                     return Err(format!("The connection property {} {reason}", name.escape_debug()));
                 }
@@ -144,6 +165,13 @@ impl Target {
             "applicationname" => value.clone_into(&mut self.application),
             "currentschema" if is_postgres => self.search_path = text(),
             "options" if is_postgres => self.options = text(),
+            "sessionvariables" if !is_postgres => {
+                self.initial_statements.extend(text().map(|list| format!("SET {list}")))
+            }
+            "targetservertype" => self.role = Role::parse(value)?,
+            "zerodatetimebehavior" => self.zero_dates = ZeroDates::parse(value)?,
+            "servertimezone" | "connectiontimezone"
+                if UTC_NAMES.iter().any(|name| name.eq_ignore_ascii_case(value)) => {}
             "sockettimeout" => {
                 let number: u32 = value.parse().map_err(|_| "must be a number")?;
                 let unit = if is_postgres { Duration::from_secs(1) } else { Duration::from_millis(1) };
@@ -259,12 +287,13 @@ fn file_path(url: &str) -> &str {
     url.strip_prefix("file://").or_else(|| url.strip_prefix("file:")).unwrap_or(url)
 }
 
-fn check_other(name: &str, value: &str) -> Result<(), String> {
+/// Returns a warning if the property is ignored.
+fn check_other(name: &str, value: &str) -> Result<Option<String>, String> {
     let is_among = |text: &str, texts: &[&str]| texts.iter().any(|known| known.eq_ignore_ascii_case(text));
     match FIXED.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
-        Some((_, values)) if is_among(value, values) => Ok(()),
+        Some((_, values)) if is_among(value, values) => Ok(None),
         Some((_, values)) => Err(format!("is supported only with the value {}", values[0])),
-        None if is_among(name, WITHOUT_EFFECT) => Ok(()),
-        None => Err("is not supported: remove it".into()),
+        None if is_among(name, WITHOUT_EFFECT) => Ok(None),
+        None => properties::ignore(name).map(Some),
     }
 }

@@ -40,8 +40,11 @@ impl Target {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             own.push((name, decode(value)?));
         }
-        let (host, port) = host_and_port(address)?;
+        let hosts: Vec<_> = address.split(',').map(host_and_port).collect::<Result<_, _>>()?;
+        let (host, port) = hosts[0];
         let mut target = Self::new(dialect, host, access);
+        target.other_hosts =
+            hosts[1..].iter().map(|(host, port)| ((*host).into(), port.unwrap_or(target.port))).collect();
         target.port = port.unwrap_or(target.port);
         target.database = decode(database)?;
         let own = own.iter().map(|(name, value)| (*name, value.as_str()));
@@ -51,9 +54,6 @@ impl Target {
 }
 
 fn host_and_port(address: &str) -> Result<(&str, Option<u16>), &'static str> {
-    if address.contains(',') {
-        return Err("The URL names several hosts, which is not supported: name the primary, or a proxy");
-    }
     let (host, port) = match address.strip_prefix('[') {
         Some(rest) => rest.split_once(']').ok_or(FORMS)?,
         None => address.split_at(address.find(':').unwrap_or(address.len())),
@@ -126,18 +126,31 @@ mod tests {
             "jdbc:oracle:thin:u/secret@db",
             "jdbc:mysql:replication://a/d?password=secret",
             "jdbc:mysql://u:secret/x@db/d",
-            "jdbc:postgresql://a,b/d?password=secret",
+            "jdbc:postgresql://a,b:c/d?password=secret",
             "jdbc:postgresql://a:0/d",
             "jdbc:postgresql://a/d?password=secret%00",
             "jdbc:postgresql://a/d?sslmode=secret",
             "jdbc:postgresql://a/d?sslhostnameverifier=secret",
             "jdbc:postgresql://a/d?channelBinding=require",
-            "jdbc:mysql://a/d?serverTimezone=Europe/Berlin",
+            "jdbc:mysql://a/d?socksProxyHost=secret",
+            "jdbc:mysql://a/d?defaultAuthenticationPlugin=secret",
         ] {
             assert!(!parse(url).unwrap_err().contains("secret"), "{url}");
         }
         let target = parse("jdbc:mysql://a/d?password=secret&trustStorePassword=secret").unwrap();
         assert!(!format!("{target:?}").contains("secret"));
+    }
+
+    #[test]
+    fn further_hosts_are_kept_and_harmless_properties_cause_a_warning() {
+        let target = parse(
+            "jdbc:mysql://a:1,[::1],c:3/d?serverTimezone=Asia/Shanghai&ds.pool.size=5&characterEncoding=gbk",
+        )
+        .unwrap();
+        assert_eq!((target.port, target.other_hosts), (1, vec![("::1".into(), 3306), ("c".into(), 3)]));
+        assert!(
+            matches!(&target.warnings[..], [zone, pool] if zone.contains("serverTimezone") && pool.contains("ds.pool.size"))
+        );
     }
 
     proptest! {

@@ -94,6 +94,10 @@ impl Connection {
         Ok(Self { target, zone: zone.map_err(|reason| invalid(key, &reason))? })
     }
 
+    pub(crate) fn warnings(self) -> Vec<ConfigError> {
+        self.target.warnings.into_iter().map(|message| ConfigError::new(URL, message)).collect()
+    }
+
     pub(crate) fn dialect(&self) -> Dialect {
         self.target.dialect
     }

@@ -8,6 +8,12 @@ pub(crate) const DAY_NANOS: i128 = 86_400_000_000_000;
 pub(crate) const MILLI_NANOS: i128 = 1_000_000;
 pub(crate) const SECOND_NANOS: i128 = 1_000_000_000;
 
+/// The calendar repeats after this many years, which extends it beyond the years of `jiff`.
+const CYCLE_YEARS: i128 = 400;
+const CYCLE_NANOS: i128 = 146_097 * DAY_NANOS;
+/// PostgreSQL's limit.
+const YEAR_MAX: i128 = 5_874_897;
+
 const EPOCH: DateTime = date(1970, 1, 1).at(0, 0, 0, 0);
 
 /// The time zone of columns that have none. All values are nanoseconds since 1970.
@@ -47,7 +53,7 @@ impl Zone {
     }
 }
 
-/// `2024-02-29`. Like the other formats, it covers the years -9999 to 9999.
+/// `2024-02-29`. Like the other formats, it covers the years of PostgreSQL.
 pub(crate) fn format_date(local: i128) -> Option<String> {
     let (day, era) = day_and_era(local)?;
     Some(day + era)
@@ -92,7 +98,13 @@ pub(crate) fn parse_time(text: &str) -> Option<i128> {
 
 /// A timestamp of ISO 8601 with an offset, as an instant.
 pub(crate) fn parse_instant(text: &str) -> Option<i128> {
-    text.parse().ok().map(Timestamp::as_nanosecond)
+    let shifted = || {
+        let (year, rest) = text.split_at(text.get(1..)?.find('-')? + 1);
+        let year = i128::from(year.parse::<i32>().ok().filter(|_| year.len() >= 4)?) - 2_000;
+        let near: Timestamp = format!("{}{rest}", 2_000 + year.rem_euclid(CYCLE_YEARS)).parse().ok()?;
+        Some(near.as_nanosecond() + year.div_euclid(CYCLE_YEARS) * CYCLE_NANOS)
+    };
+    text.parse().ok().map(Timestamp::as_nanosecond).or_else(shifted)
 }
 
 fn civil(local: i128) -> Option<DateTime> {
@@ -101,8 +113,10 @@ fn civil(local: i128) -> Option<DateTime> {
 }
 
 fn day_and_era(local: i128) -> Option<(String, &'static str)> {
-    let day = civil(local)?;
-    let (year, era) = if day.year() > 0 { (day.year(), "") } else { (1 - day.year(), " BC") };
+    let day = civil(local.rem_euclid(CYCLE_NANOS))?;
+    let year = Some(i128::from(day.year()) + local.div_euclid(CYCLE_NANOS) * CYCLE_YEARS)
+        .filter(|year| year.abs() <= YEAR_MAX)?;
+    let (year, era) = if year > 0 { (year, "") } else { (1 - year, " BC") };
     Some((format!("{year:04}-{:02}-{:02}", day.month(), day.day()), era))
 }
 

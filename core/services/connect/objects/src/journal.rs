@@ -15,6 +15,8 @@ pub(crate) struct Journal {
     pub(crate) next_offset: i64,
     /// The highest timestamp of those records.
     pub(crate) timestamp: Option<i64>,
+    /// The id of their topic. A journal may lack it.
+    pub(crate) topic_id: Option<String>,
     /// The objects that may not be written yet.
     pub(crate) objects: Objects,
 }
@@ -26,6 +28,7 @@ impl Journal {
             "version": VERSION,
             "next_offset": self.next_offset,
             "max_timestamp": self.timestamp,
+            "topic_id": self.topic_id,
             "objects": objects.collect::<Value>(),
         });
         [Content(format!("{head}\n").into())].into_iter().chain(self.objects.values().cloned()).collect()
@@ -41,7 +44,8 @@ impl Journal {
             objects.insert(object["key"].as_str()?.into(), Content(bytes.split_to(size)));
         }
         let (next_offset, timestamp) = (head["next_offset"].as_i64()?, head["max_timestamp"].as_i64());
-        bytes.is_empty().then_some(Self { next_offset, timestamp, objects })
+        let topic_id = head["topic_id"].as_str().map(str::to_owned);
+        bytes.is_empty().then_some(Self { next_offset, timestamp, topic_id, objects })
     }
 }
 
@@ -63,7 +67,7 @@ mod tests {
             cut: prop::sample::Index,
         ) {
             let objects = objects.into_iter().map(|(key, body)| (key.into(), Content(body.into()))).collect();
-            let journal = Journal { next_offset, timestamp, objects };
+            let journal = Journal { next_offset, timestamp, topic_id: timestamp.map(|it: i64| it.to_string()), objects };
             let bytes: Bytes = journal.encode().into_iter().flat_map(|piece| piece.0).collect();
             prop_assert_eq!(Journal::decode(bytes.slice(..cut.index(bytes.len()))), None);
             prop_assert_eq!(Journal::decode(bytes), Some(journal));

@@ -14,6 +14,7 @@ mod config;
 mod file;
 mod flaw;
 mod format;
+mod iso;
 mod journal;
 pub mod model;
 mod naming;

@@ -35,12 +35,13 @@ impl Clock {
             }
             Some(Value::Timestamp(millis)) => Some(*millis),
             Some(Value::Date(days)) => Some(i64::from(*days) * DAY_MS),
-            Some(Value::String(text)) => text.parse().ok().map(jiff::Timestamp::as_millisecond),
+            Some(Value::String(text)) => crate::iso::parse(text),
+            Some(Value::Float64(millis)) if millis.is_finite() => Some(*millis as i64),
             Some(other) => other.as_i64(),
         };
         millis.ok_or_else(|| {
             Error::data(format!(
-                "The field {path} is not a timestamp, a number of milliseconds, or an ISO 8601 time with an offset"
+                "The field {path} is not a timestamp, a number of milliseconds, or an ISO 8601 time"
             ))
         })
     }

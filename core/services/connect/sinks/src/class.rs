@@ -83,6 +83,16 @@ impl<D: Destination> ConnectorClass for Class<D> {
         has_valid_keys.then(|| self.open(config, access).err()).flatten().into_iter().collect()
     }
 
+    fn warnings(&self, config: &Config) -> Vec<ConfigError> {
+        let warning = |key| {
+            ConfigError::new(
+                key,
+                format!("The key {key} has no effect: failed records go to the dead-letter queue"),
+            )
+        };
+        config.keys().filter(|key| key.starts_with("reporter.")).map(warning).collect()
+    }
+
     fn probe(&self, config: &Config, access: &Access) -> Option<Box<dyn Probe>> {
         Some(Box::new(self.open(config, access).ok()?))
     }

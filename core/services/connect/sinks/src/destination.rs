@@ -46,6 +46,8 @@ pub(crate) enum Verdict {
     Rejected(Error),
     /// The connector's own keys allow skipping it. It is still a dead letter if `errors.tolerance` is `all`.
     Skipped(Error),
+    /// The server has this or a later version of it. That is normal after a restart, and so is logged sparingly.
+    Outdated(String),
 }
 
 impl From<Error> for Verdict {
@@ -72,6 +74,8 @@ pub(crate) enum Trouble {
     Failed(String, Option<Verdict>),
     /// The server does not accept the batch. It is halved until the verdict concerns one record.
     Refused(Verdict),
+    /// The batch is halved too, but the task fails if the server refuses one record alone.
+    TooLarge(String),
     Fatal(String),
 }
 
@@ -82,7 +86,10 @@ impl Trouble {
 
     pub(crate) fn into_reason(self) -> String {
         match self {
-            Self::Unavailable { reason, .. } | Self::Failed(reason, _) | Self::Fatal(reason) => reason,
+            Self::Unavailable { reason, .. }
+            | Self::Failed(reason, _)
+            | Self::TooLarge(reason)
+            | Self::Fatal(reason) => reason,
             Self::Refused(Verdict::Rejected(error) | Verdict::Skipped(error)) => error.message,
             Self::Refused(_) => "The server has refused the request".into(),
         }

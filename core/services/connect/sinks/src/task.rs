@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use klamm_connect_api::{Cx, Error, Input, Machine, Reply, SinkProgress, SinkRecord, SinkTask};
-use klamm_service::{Backoff, CallError, CallId, Event, Str, Timestamp};
+use klamm_service::{Backoff, CallError, CallId, Event, Metrics, Str, Timestamp};
 
 use crate::destination::{Destination, Limits, Trouble, Verdict};
 
@@ -51,6 +51,8 @@ pub(crate) struct BatchTask<D: Destination> {
     backoff: Backoff,
     retries: u32,
     is_stopped: bool,
+    skipped_count: u64,
+    outdated_count: u64,
     progress: SinkProgress,
 }
 
@@ -72,6 +74,8 @@ impl<D: Destination> BatchTask<D> {
             backoff: Backoff::new(limits.backoff_ms.max(1), BACKOFF_MS_MAX),
             retries: 0,
             is_stopped: false,
+            skipped_count: 0,
+            outdated_count: 0,
             progress: SinkProgress::default(),
         }
     }
@@ -91,7 +95,16 @@ impl<D: Destination> BatchTask<D> {
             self.queue_bytes -= entry.bytes;
             let Some((topic, partition, offset)) = entry.origin else { continue };
             match entry.state {
+                Err(Verdict::Outdated(reason)) => {
+                    self.outdated_count += 1;
+                    if self.outdated_count.is_power_of_two() {
+                        let event =
+                            Event::warn("an outdated record is skipped").with("task", self.name.clone());
+                        cx.observe(event.with("total", self.outdated_count).with("reason", reason));
+                    }
+                }
                 Err(Verdict::Skipped(error)) if !self.tolerates_errors => {
+                    self.skipped_count += 1;
                     let event = Event::warn("a record is skipped").with("task", self.name.clone());
                     let event = event.with("topic", topic.clone()).with("partition", i64::from(partition));
                     cx.observe(event.with("offset", offset).with("reason", error.message.as_str()));
@@ -147,6 +160,10 @@ impl<D: Destination> BatchTask<D> {
                 if !flight.items.is_empty() =>
             {
                 verdict
+            }
+            Err(Trouble::TooLarge(_)) if flight.items.len() > 1 => {
+                self.batch_records = flight.items.len() / 2;
+                return Ok(());
             }
             Err(trouble) => return Err(Error::new(trouble.into_reason())),
         };
@@ -209,6 +226,19 @@ impl<D: Destination> Machine for BatchTask<D> {
         let can_send = self.flight.is_none() && !self.queue.is_empty() && !self.is_stopped;
         can_send
             .then(|| if self.has_full_batch() { self.retry_at } else { self.retry_at.max(self.linger_until) })
+    }
+
+    fn metrics(&self, into: &mut Metrics) {
+        let (connector, task) = self.name.rsplit_once('-').unwrap_or_default();
+        for (reason, count) in [("invalid", self.skipped_count), ("outdated", self.outdated_count)] {
+            let labels = [("connector", connector), ("task", task), ("reason", reason)];
+            into.counter(
+                "klamm_connect_sink_skipped_records_total",
+                "Records that were not written",
+                &labels,
+                count,
+            );
+        }
     }
 
     fn has_stopped(&self) -> bool {

@@ -9,7 +9,7 @@ use klamm_wire::Str;
 
 use super::options::Options;
 use super::table::Table;
-use super::{Flavor, types};
+use super::{Failures, Flavor, types};
 
 /// The position of `source` in an envelope, and of `snapshot` in it.
 pub(super) const SNAPSHOT_FIELD: [usize; 2] = [2, 4];
@@ -85,6 +85,7 @@ pub(crate) struct Emitter {
     codes: [Option<Str>; 5],
     /// The headers of `extended.headers.enabled`.
     pub(crate) context: Vec<Header>,
+    pub(crate) failures: Failures,
     has_tombstones: bool,
     skips_unchanged: bool,
     heartbeats: Channel,
@@ -110,6 +111,7 @@ impl Emitter {
             } else {
                 Vec::new()
             },
+            failures: Failures::new(options.prefix.clone(), settings),
             has_tombstones: settings.boolean("tombstones.on.delete"),
             skips_unchanged: settings.boolean("skip.messages.without.change"),
             heartbeats: heartbeat_channel(options),
@@ -156,6 +158,7 @@ impl Emitter {
         now_ms: i64,
         into: &mut Vec<SourceRecord>,
     ) {
+        table.omissions.iter().for_each(|reason| self.failures.note_omitted(reason));
         let added = |operation, row: Vec<Value>| {
             Draft::new(operation, table.key(&row), Value::Null, table.value(row))
         };

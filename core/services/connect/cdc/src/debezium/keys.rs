@@ -4,6 +4,7 @@ use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, I
 use klamm_connect_transforms::NameAdjustment;
 use klamm_service::config::keys::{choice, flag, number, text};
 
+use super::failures::{CONVERTING, PROCESSING};
 use super::{Flavor, names};
 
 /// The old name of a key, and its present one.
@@ -50,9 +51,34 @@ const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("table.ignore.builtin", &["true"]),
 ];
 
-/// Debezium can skip what it cannot convert. Klamm always fails instead.
-const FAILURE_MODES: &[&str] =
-    &["event.processing.failure.handling.mode", "event.converting.failure.handling.mode"];
+/// Keys that tune Debezium's queue, threads and queries.
+const WITHOUT_EFFECT: &[&str] = &[
+    "connect.keep.alive",
+    "connect.keep.alive.interval.ms",
+    "connect.timeout.ms",
+    "custom.metric.tags",
+    "executor.shutdown.timeout.ms",
+    "incremental.snapshot.chunk.size",
+    "max.batch.size",
+    "max.queue.size",
+    "max.queue.size.in.bytes",
+    "min.row.count.to.stream.results",
+    "poll.interval.ms",
+    "query.fetch.size",
+    "schema.history.internal.kafka.recovery.attempts",
+    "schema.history.internal.kafka.recovery.poll.interval.ms",
+    "schema.history.internal.skip.unparseable.ddl",
+    "schema.refresh.mode",
+    "slot.max.retries",
+    "slot.retry.delay.ms",
+    "snapshot.delay.ms",
+    "snapshot.fetch.size",
+    "snapshot.isolation.mode",
+    "snapshot.max.threads",
+    "snapshot.tables.order.by.row.count",
+    "streaming.delay.ms",
+    "topic.cache.size",
+];
 
 const ADJUSTMENTS: Validator = Validator::OneOf(NameAdjustment::MODES);
 const SNAPSHOT_MODES: Validator = Validator::OneOf(&[
@@ -91,7 +117,7 @@ pub(crate) fn definition(flavor: Flavor) -> ConfigDef {
     group(group(definition, "Events", events()), "Types", types())
 }
 
-fn connection(flavor: Flavor) -> [ConfigKey; 6] {
+fn connection(flavor: Flavor) -> [ConfigKey; 7] {
     [
         text("database.hostname", "The host of the database server.")
             .required()
@@ -102,6 +128,7 @@ fn connection(flavor: Flavor) -> [ConfigKey; 6] {
         text("database.user", "The user.").required().validator(Validator::NonEmpty),
         ConfigKey::new("database.password", ConfigType::Password, "The password.")
             .importance(Importance::High),
+        text("database.initial.statements", "Statements for each new session, separated by semicolons."),
         number("errors.max.retries", "-1", -1, "Reconnects in a row before the task fails. -1 is no limit."),
         number("retriable.restart.connector.wait.ms", "10000", 0, "The longest wait before a reconnect."),
     ]
@@ -179,8 +206,18 @@ fn events() -> [ConfigKey; 15] {
     ]
 }
 
-fn types() -> [ConfigKey; 5] {
+fn types() -> [ConfigKey; 7] {
     [
+        choice(
+            CONVERTING,
+            &["warn", "fail", "skip"],
+            "Whether a value that cannot be converted is replaced, or fails its change.",
+        ),
+        choice(
+            PROCESSING,
+            &["fail", "warn", "skip", "ignore"],
+            "Whether a change that fails is skipped, or fails the task.",
+        ),
         choice("decimal.handling.mode", &["precise", "double", "string"], "The type of decimal numbers."),
         text("time.precision.mode", "The types of dates and times.")
             .default("adaptive")
@@ -224,7 +261,7 @@ pub(crate) fn accepts(key: &str) -> bool {
         || prefixes.iter().any(|prefix| key.starts_with(prefix))
         || REPLACED.iter().any(|([old, _], _)| *old == key)
         || UNSUPPORTED.iter().any(|(name, _)| *name == key)
-        || FAILURE_MODES.contains(&key)
+        || WITHOUT_EFFECT.contains(&key)
 }
 
 fn present_name(key: &str) -> Option<String> {
@@ -269,14 +306,10 @@ pub(crate) fn warnings(config: &Config) -> Vec<ConfigError> {
     let replaced = replacements(config).map(|([old, was], [key, value])| {
         ConfigError::new(*old, format!("{old}={was} has been replaced by {key}={value}"))
     });
-    let lenient = FAILURE_MODES.iter().filter_map(|key| {
-        config.get(*key).filter(|value| !value.trim().eq_ignore_ascii_case("fail"))?;
-        Some(ConfigError::new(
-            *key,
-            format!("{key} has no effect: a change that cannot be converted fails the task"),
-        ))
-    });
-    renamed.chain(replaced).chain(lenient).collect()
+    let ignored = WITHOUT_EFFECT.iter().filter(|key| config.contains_key(**key));
+    let ignored = ignored
+        .map(|key| ConfigError::new(*key, format!("The key {key} tunes Debezium, and has no effect here")));
+    renamed.chain(replaced).chain(ignored).collect()
 }
 
 /// Refuses the first of `keys` that has a value other than those beside it.

@@ -5,6 +5,7 @@
 
 mod calendar;
 mod emitter;
+mod failures;
 mod filter;
 pub(crate) mod keys;
 mod mapper;
@@ -16,6 +17,7 @@ pub(crate) mod types;
 
 pub(crate) use calendar::{Civil, DAY_MICROS, Fraction, iso_instant, iso_time};
 pub(crate) use emitter::{Change, Emitter, optional, required, source_schema, transaction_field};
+pub(crate) use failures::Failures;
 pub(crate) use filter::Filter;
 pub(crate) use options::{Options, SnapshotMode};
 pub(crate) use snapshot::SnapshotRecords;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use klamm_connect_api::{Config, ConfigDef, ConfigError, Error, Position, Settings};
+use klamm_connect_database::Placeholder;
 use klamm_connect_transforms::NameAdjustment;
 use klamm_service::Backoff;
 use klamm_wire::Str;
@@ -44,6 +45,7 @@ pub(crate) struct Options {
     pub(crate) decimal: DecimalMode,
     pub(crate) time: TimeMode,
     pub(crate) binary: BinaryMode,
+    pub(crate) placeholder: Placeholder,
     pub(super) namespaces: Filter,
     pub(super) tables: Filter,
     pub(super) columns: Filter,
@@ -79,6 +81,7 @@ impl Options {
             decimal: DecimalMode::of(&settings),
             time: TimeMode::of(&settings),
             binary: BinaryMode::of(&settings),
+            placeholder: Placeholder::of(&config)?,
             namespaces: Filter::of(&settings, flavor.namespace)?,
             tables: Filter::of(&settings, "table")?,
             columns: Filter::of(&settings, "column")?,
@@ -116,6 +119,12 @@ impl Options {
     /// The user's query for the snapshot of a table.
     pub(crate) fn snapshot_query(&self, table: &TableId) -> Option<&Str> {
         self.snapshot_queries.get(&table.to_string())
+    }
+
+    /// Those of `database.initial.statements`. Semicolons separate them, and a doubled one is a character.
+    pub(crate) fn initial_statements(&self) -> Vec<String> {
+        let text = self.settings.text("database.initial.statements").unwrap_or_default().replace(";;", "\0");
+        text.split(';').map(|sql| sql.trim().replace('\0', ";")).filter(|sql| !sql.is_empty()).collect()
     }
 
     /// The waits between reconnects.

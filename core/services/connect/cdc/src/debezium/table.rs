@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use klamm_connect_api::{Data, Error, Field, Kind, Schema, Value};
+use klamm_connect_database::Placeholder;
 use klamm_wire::Str;
 
+use super::failures::CONVERTING;
 use super::mapper::Mapper;
 use super::options::Options;
 use super::{emitter, names};
@@ -56,6 +58,9 @@ pub(crate) struct Table {
     has_all_columns: bool,
     mappers: Vec<(usize, Mapper)>,
     column_names: Vec<Str>,
+    placeholder: Placeholder,
+    /// Why columns are left out although the filters admit them.
+    pub(super) omissions: Vec<Str>,
 }
 
 impl Table {
@@ -68,8 +73,15 @@ impl Table {
         source: &Schema,
     ) -> Result<Self, Error> {
         let (mut fields, mut in_value, mut mappers) = (Vec::new(), Vec::new(), Vec::new());
+        let mut omissions = Vec::new();
         for (index, column) in columns.iter().enumerate() {
             in_value.push(options.columns.admits(&format!("{id}.{}", column.name))?);
+            if let (Err(reason), true, false) =
+                (&column.schema, in_value[index], options.settings.is(CONVERTING, "fail"))
+            {
+                omissions.push(refusal(&id, column, reason).message.into());
+                in_value[index] = false;
+            }
             if in_value[index] {
                 let (field, mapper) = value_field(options, &id, column)?;
                 fields.push(field);
@@ -93,6 +105,8 @@ impl Table {
             has_all_columns: in_value.iter().all(|is_in| *is_in),
             in_value,
             mappers,
+            placeholder: options.placeholder.clone(),
+            omissions,
             column_names: columns.iter().map(|column| column.name.clone()).collect(),
             topic,
             id,
@@ -125,7 +139,10 @@ impl Table {
     pub(super) fn value(&self, mut row: Vec<Value>) -> Value {
         assert_eq!(row.len(), self.in_value.len(), "a row has one value for each column");
         for (index, mapper) in &self.mappers {
-            mapper.apply(&mut row[*index]);
+            // A sink would store a part of the placeholder.
+            if matches!(mapper, Mapper::Mask(_)) || !self.placeholder.matches(&row[*index]) {
+                mapper.apply(&mut row[*index]);
+            }
         }
         if !self.has_all_columns {
             let mut in_value = self.in_value.iter();

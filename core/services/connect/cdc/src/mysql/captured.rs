@@ -6,12 +6,12 @@ use klamm_connect_api::{Error, Value};
 use klamm_connect_database::{Column, Dialect, Row, TableName};
 use mysql_common::binlog::events::{OptionalMetadataField, TableMapEvent};
 
-use super::cells::Layout;
+use super::cells::{Cell, Layout};
 use super::definition::{DataType, TableDefinition, is_same_name};
 use super::events::{RowsEvent, bit, malformed};
 use super::output::Output;
 use super::values::Codec;
-use crate::debezium::{Table, TableId};
+use crate::debezium::{Failures, Table, TableId};
 
 #[derive(Clone, Debug)]
 pub(super) struct Captured {
@@ -63,14 +63,30 @@ impl Captured {
         &self,
         row: Row<'_>,
         positions: &[Option<usize>],
+        failures: &mut Failures,
     ) -> Result<Vec<Value>, Error> {
         let mut values = Vec::with_capacity(self.columns.len());
         for (index, ((codec, _), position)) in self.columns.iter().zip(positions).enumerate() {
-            let value =
-                position.and_then(|at| row.get(at)).map_or(Ok(Value::Null), |text| codec.of_text(text));
-            values.push(value.map_err(|reason| self.table.invalid_value(index, reason))?);
+            let convert = |text| self.value(index, || Cell::of_text(&codec.column, text), failures);
+            values.push(position.and_then(|at| row.get(at)).map_or(Ok(Value::Null), convert)?);
         }
         Ok(values)
+    }
+
+    fn value<'a>(
+        &self,
+        index: usize,
+        cell: impl Fn() -> Option<Cell<'a>>,
+        failures: &mut Failures,
+    ) -> Result<Value, Error> {
+        let codec = &self.columns[index].0;
+        codec.convert(cell()).or_else(|reason| {
+            let error = self.table.invalid_value(index, reason);
+            match codec.replacement(cell(), self.table.is_key(index)) {
+                Some(value) => failures.replace_value(error).map(|()| value),
+                None => Err(error),
+            }
+        })
     }
 
     /// Compares everything that a table map event says with the definition. The error is the first difference.
@@ -124,20 +140,27 @@ impl Mapped {
         }
     }
 
-    /// Removes one image of a row from the front of `rest`.
-    pub(super) fn row(&self, rest: &mut &[u8]) -> Result<Vec<Value>, Error> {
+    /// Removes one image of a row from the front of `rest`. After the inner error, the next image can still be read.
+    pub(super) fn row(
+        &self,
+        rest: &mut &[u8],
+        failures: &mut Failures,
+    ) -> Result<Result<Vec<Value>, Error>, Error> {
         let nulls = rest.split_off(..self.layouts.len().div_ceil(8)).ok_or_else(|| malformed("row"))?;
-        let mut values = Vec::with_capacity(self.layouts.len());
+        let (mut values, mut failure) = (Vec::with_capacity(self.layouts.len()), None);
         for (index, ((codec, is_needed), layout)) in
             self.captured.columns.iter().zip(&self.layouts).enumerate()
         {
             let bytes = (!bit(nulls, index))
                 .then(|| layout.take(rest).ok_or_else(|| malformed("row")))
                 .transpose()?;
-            let value = bytes.filter(|_| *is_needed).map_or(Ok(Value::Null), |bytes| codec.of_binlog(bytes));
-            values.push(value.map_err(|reason| self.table().invalid_value(index, reason))?);
+            let convert = |bytes| self.captured.value(index, || codec.cell_of_binlog(bytes), failures);
+            match bytes.filter(|_| *is_needed && failure.is_none()).map_or(Ok(Value::Null), convert) {
+                Ok(value) => values.push(value),
+                Err(error) => failure = Some(error),
+            }
         }
-        Ok(values)
+        Ok(failure.map_or(Ok(values), Err))
     }
 }
 

@@ -15,6 +15,9 @@ pub(super) enum Encoding {
     Utf16,
     Utf16Le,
     Utf32,
+    Legacy(&'static encoding_rs::Encoding),
+    /// A part of ISO 8859 that `encoding_rs` has only as a Windows code page, with letters in the place of its control characters.
+    Iso(&'static encoding_rs::Encoding),
 }
 
 /// A supported character set.
@@ -36,10 +39,36 @@ impl Charset {
             "utf16" => (Encoding::Utf16, 4),
             "utf16le" => (Encoding::Utf16Le, 4),
             "utf32" => (Encoding::Utf32, 4),
-            _ => return None,
+            "latin5" => (Encoding::Iso(encoding_rs::WINDOWS_1254), 1),
+            "tis620" => (Encoding::Iso(encoding_rs::WINDOWS_874), 1),
+            _ => legacy(name).map(|(encoding, width)| (Encoding::Legacy(encoding), width))?,
         };
         Some(Self { encoding, width })
     }
+}
+
+fn legacy(name: &str) -> Option<(&'static encoding_rs::Encoding, u32)> {
+    Some(match name {
+        "big5" => (encoding_rs::BIG5, 2),
+        "cp1250" => (encoding_rs::WINDOWS_1250, 1),
+        "cp1251" => (encoding_rs::WINDOWS_1251, 1),
+        "cp1256" => (encoding_rs::WINDOWS_1256, 1),
+        "cp1257" => (encoding_rs::WINDOWS_1257, 1),
+        "cp866" => (encoding_rs::IBM866, 1),
+        "cp932" | "sjis" => (encoding_rs::SHIFT_JIS, 2),
+        "eucjpms" | "ujis" => (encoding_rs::EUC_JP, 3),
+        "euckr" => (encoding_rs::EUC_KR, 2),
+        "gb18030" => (encoding_rs::GB18030, 4),
+        "gb2312" | "gbk" => (encoding_rs::GBK, 2),
+        "greek" => (encoding_rs::ISO_8859_7, 1),
+        "hebrew" => (encoding_rs::ISO_8859_8, 1),
+        "koi8r" => (encoding_rs::KOI8_R, 1),
+        "koi8u" => (encoding_rs::KOI8_U, 1),
+        "latin2" => (encoding_rs::ISO_8859_2, 1),
+        "latin7" => (encoding_rs::ISO_8859_13, 1),
+        "macroman" => (encoding_rs::MACINTOSH, 1),
+        _ => return None,
+    })
 }
 
 impl Encoding {
@@ -53,6 +82,12 @@ impl Encoding {
         match self {
             Self::Latin1 if !bytes.is_ascii() => Some(bytes.iter().copied().map(latin1).collect()),
             Self::Utf8 | Self::Latin1 => str::from_utf8(bytes).ok().map(Cow::Borrowed),
+            Self::Legacy(encoding) => encoding.decode_without_bom_handling_and_without_replacement(bytes),
+            Self::Iso(encoding) => {
+                let letter =
+                    |(letter, byte): (char, &u8)| if *byte < 0xa0 { char::from(*byte) } else { letter };
+                Some(Self::Legacy(encoding).decode(bytes)?.chars().zip(bytes).map(letter).collect())
+            }
             Self::Utf16 => utf16(u16::from_be_bytes),
             Self::Utf16Le => utf16(u16::from_le_bytes),
             Self::Utf32 => bytes

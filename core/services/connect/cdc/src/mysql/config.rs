@@ -32,7 +32,6 @@ const UNSUPPORTED: &[(&str, &[&str])] = &[
             "io.debezium.relational.history.KafkaDatabaseHistory",
         ],
     ),
-    ("database.initial.statements", &[]),
     ("gtid.source.includes", &[]),
     ("gtid.source.excludes", &[]),
     ("gtid.ignore.on.recovery", &["false"]),
@@ -68,6 +67,7 @@ pub(super) enum Locking {
 /// A valid configuration.
 #[derive(Clone, Debug)]
 pub(super) struct Setup {
+    pub(super) name: Str,
     pub(super) options: Options,
     pub(super) modes: Modes,
     pub(super) target: Target,
@@ -92,9 +92,12 @@ impl Setup {
             () if settings.is(LOCKING, "extended") => Locking::Extended,
             () => Locking::Minimal,
         };
+        let mut target = target(settings, &config, access)?;
+        target.initial_statements = options.initial_statements();
         Ok(Self {
+            name: config.get("name").map_or("", String::as_str).into(),
             modes: Modes::of(&options),
-            target: target(settings, &config, access)?,
+            target,
             server_id: settings.integer(SERVER_ID).unwrap_or_default() as u32,
             locking,
             history: history(settings, &config)?,

@@ -3,6 +3,7 @@
 use klamm_wire::Str;
 
 use super::ddl::{Alteration, KeyKind, Place};
+use super::indexes::Indexes;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DataType {
@@ -119,13 +120,13 @@ pub(super) struct TableDefinition {
     pub(super) columns: Vec<ColumnDefinition>,
     /// The primary key, or as in Debezium the first unique key.
     pub(super) key: Vec<Str>,
-    has_primary_key: bool,
+    indexes: Indexes,
     pub(super) charset: Str,
 }
 
 impl TableDefinition {
     pub(super) fn empty(charset: Str) -> Self {
-        Self { columns: Vec::new(), key: Vec::new(), has_primary_key: false, charset }
+        Self { columns: Vec::new(), key: Vec::new(), indexes: Indexes::default(), charset }
     }
 
     /// Applies the clauses of one statement. As on the server, they all refer to the columns before it, so that two columns can
@@ -168,7 +169,9 @@ impl TableDefinition {
             }
         }
         let new_name = |name: &Str| Some(changed[self.position(name).ok()?].as_ref()?.name.clone());
-        self.key = self.key.iter().filter_map(new_name).collect();
+        let mut indexes = self.indexes.clone();
+        indexes.rename_columns(new_name);
+        (self.key, self.indexes) = (self.key.iter().filter_map(new_name).collect(), indexes);
         self.columns = changed.into_iter().flatten().collect();
         Ok(())
     }
@@ -202,22 +205,16 @@ impl TableDefinition {
     }
 
     fn change_keys(&mut self, alterations: &[Alteration]) -> Result<(), String> {
-        if self.key.is_empty() || alterations.contains(&Alteration::DropPrimaryKey) {
-            (self.key, self.has_primary_key) = (Vec::new(), false);
-        }
-        for alteration in alterations {
-            let Alteration::AddKey(kind, names) = alteration else { continue };
-            let columns = names.iter().map(|name| self.position(name).map(|at| &self.columns[at]));
-            let columns: Vec<_> = columns.collect::<Result<_, _>>()?;
-            let is_eligible =
-                *kind == KeyKind::UniqueColumn || columns.iter().all(|column| !column.is_optional);
-            if *kind == KeyKind::Primary || (self.key.is_empty() && is_eligible) {
-                self.key = columns.iter().map(|column| column.name.clone()).collect();
-                self.has_primary_key = *kind == KeyKind::Primary;
-            }
-        }
+        let mut indexes = std::mem::take(&mut self.indexes);
+        let column = |name: &Str| self.position(name).map(|at| &self.columns[at]);
+        indexes.alter(alterations, |name| Ok(column(name)?.name.clone()))?;
+
+        let key = indexes.key(&self.key, |name| column(name).is_ok_and(|it| !it.is_optional));
+        let is_primary = key.is_some_and(|index| index.kind == KeyKind::Primary);
+        self.key = key.map(|index| index.columns.clone()).unwrap_or_default();
+        self.indexes = indexes;
         for column in &mut self.columns {
-            column.is_optional &= !(self.has_primary_key && self.key.contains(&column.name));
+            column.is_optional &= !(is_primary && self.key.contains(&column.name));
         }
         Ok(())
     }

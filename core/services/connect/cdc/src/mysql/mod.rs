@@ -17,6 +17,7 @@ mod events;
 mod gtid;
 mod history;
 mod history_topic;
+mod indexes;
 mod json;
 mod offset;
 mod output;

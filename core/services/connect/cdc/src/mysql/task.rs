@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use klamm_connect_api::{Call, Cx, Error, Input, Machine, SourceOffsets, SourceRecord, SourceTask};
 use klamm_connect_database::{Rows, Session, SqlCall, Statement, outcome};
-use klamm_service::{Backoff, CallId, Event, Timestamp, earliest};
+use klamm_service::{Backoff, CallId, Event, Metrics, Timestamp, earliest};
 
 use super::calls::{Binlog, BinlogCall, BinlogEvent, BinlogEvents};
 use super::config::Setup;
@@ -111,6 +111,10 @@ impl<T: HistoryTopic> Machine for BinlogTask<T> {
         Ok(())
     }
 
+    fn metrics(&self, into: &mut Metrics) {
+        self.out.emitter.failures.metrics(&self.setup.name, into);
+    }
+
     fn next_deadline(&self) -> Option<Timestamp> {
         let reconnect = if let Phase::Waiting(until) = self.phase { Some(until) } else { None };
         earliest([self.topic.next_deadline(), self.out.emitter.heartbeat_at(), self.reported.1, reconnect])
@@ -123,6 +127,7 @@ impl<T: HistoryTopic> SourceTask for BinlogTask<T> {
             self.failure.take().map_or(Ok(()), Err)?;
             self.decode(cx);
         }
+        self.out.emitter.failures.log(cx);
         for entry in self.out.entries.drain(..) {
             self.topic.append(cx, entry.to_record(&self.setup.options.prefix, cx.now.wall_ms));
         }

@@ -64,14 +64,24 @@ impl Codec {
         }
     }
 
-    pub(super) fn of_binlog(&self, bytes: &[u8]) -> Result<Value, String> {
-        self.value(
-            Cell::of_binlog(&self.column, self.encoding.unwrap_or(Encoding::Utf8), bytes).ok_or(INVALID)?,
-        )
+    /// `None` for invalid bytes.
+    pub(super) fn cell_of_binlog<'a>(&self, bytes: &'a [u8]) -> Option<Cell<'a>> {
+        Cell::of_binlog(&self.column, self.encoding.unwrap_or(Encoding::Utf8), bytes)
     }
 
-    pub(super) fn of_text(&self, bytes: &[u8]) -> Result<Value, String> {
-        self.value(Cell::of_text(&self.column, bytes).ok_or(INVALID)?)
+    pub(super) fn convert(&self, cell: Option<Cell<'_>>) -> Result<Value, String> {
+        self.value(cell.ok_or(INVALID)?)
+    }
+
+    /// Debezium's value for a cell that cannot be converted. In a key, only one that no other cell has.
+    pub(super) fn replacement(&self, cell: Option<Cell<'_>>, is_key: bool) -> Option<Value> {
+        match (self.column.kind, cell) {
+            (DataType::Integer(8), Some(Cell::Integer(number))) => Some(Value::Int64(number as i64)),
+            _ if is_key => None,
+            (DataType::Boolean, Some(_)) => Some(Value::Boolean(true)),
+            (_, Some(Cell::Civil(..))) => self.zero_date().ok(),
+            _ => self.column.is_optional.then_some(Value::Null),
+        }
     }
 
     fn schema(&self) -> Result<Schema, String> {

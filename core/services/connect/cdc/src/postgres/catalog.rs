@@ -32,27 +32,29 @@ pub const DROP_SLOT: &str = "SELECT pg_drop_replication_slot($1::text::name)::te
 pub const PUBLICATION: &str = "SELECT puballtables FROM pg_publication WHERE pubname = $1::text";
 
 /// Of each table: its OID, schema and name; whether it is partitioned, logged, readable and lockable; and whether the publication
-/// `$1` lists it, and publishes it.
+/// `$1` lists it, and publishes it; the table whose partition it is; and whether the publication has `publish_via_partition_root`.
 pub const TABLES: &str = "\
     SELECT c.oid::int8, n.nspname::text, c.relname::text, c.relkind = 'p', c.relpersistence = 'p', \
         has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT'), \
         has_table_privilege(c.oid, 'SELECT'), \
         c.oid IN (SELECT r.prrelid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid \
             WHERE p.pubname = $1::text), \
-        (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1::text) \
+        (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1::text), \
+    (SELECT inhparent::int8 FROM pg_inherits WHERE inhrelid = c.oid AND c.relispartition), \
+    EXISTS (SELECT FROM pg_publication p WHERE pubname = $1::text AND to_jsonb(p) ->> 'pubviaroot' = 'true') \
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
     WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND n.nspname NOT IN ('pg_catalog', 'information_schema') \
         AND c.relname <> 'spatial_ref_sys' \
     ORDER BY n.nspname, c.relname";
 
 /// Of each column of the tables `$1`: the table's OID, the name, the type's OID and modifier, whether it is `NOT NULL`, its default,
-/// and its position in the primary key, or else in the first unique index.
+/// and its position in the primary key, or else in the first unique index that covers all rows.
 pub const COLUMNS: &str = "\
     SELECT a.attrelid::int8, a.attname::text, a.atttypid::int8, a.atttypmod, a.attnotnull OR t.typnotnull, \
         pg_get_expr(d.adbin, d.adrelid), \
         (SELECT array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum) \
             FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
-            WHERE i.indrelid = a.attrelid AND i.indisunique AND i.indexprs IS NULL \
+            WHERE i.indrelid = a.attrelid AND i.indisunique AND i.indexprs IS NULL AND i.indpred IS NULL AND (i.indisvalid OR i.indisprimary) \
             ORDER BY i.indisprimary DESC, c.relname LIMIT 1) \
     FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid \
         LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
@@ -137,6 +139,7 @@ pub(super) struct Captured {
     pub(super) is_lockable: bool,
     pub(super) is_listed: bool,
     pub(super) is_published: bool,
+    pub(super) parent: Option<u32>,
 }
 
 /// The tables of the database.
@@ -145,6 +148,9 @@ pub(super) struct Tables {
     pub(super) captured: Vec<Captured>,
     /// Whether the publication lists a table that is not captured.
     pub(super) lists_others: bool,
+    /// The partitioned tables and partitions that are not captured.
+    pub(super) relatives: Vec<Captured>,
+    pub(super) is_published_via_root: bool,
 }
 
 impl Tables {
@@ -163,14 +169,18 @@ impl Tables {
                 is_lockable: row.is_true(6),
                 is_listed: row.is_true(7),
                 is_published: row.is_true(8),
+                parent: oid(row, 9),
             })
         };
-        let mut tables = Self::default();
+        let is_published_via_root =
+            results.get(index).and_then(|rows| rows.row(0)).is_some_and(|row| row.is_true(10));
+        let mut tables = Self { is_published_via_root, ..Self::default() };
         for table in each(results, index, table)? {
             if settings.options.captures(&table.id)? {
                 tables.captured.push(table);
             } else {
                 tables.lists_others |= table.is_listed;
+                tables.relatives.extend(Some(table).filter(|it| it.is_partitioned || it.parent.is_some()));
             }
         }
         Ok(tables)

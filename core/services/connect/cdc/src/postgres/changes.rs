@@ -14,7 +14,7 @@ use super::pgoutput::{Cell, Message, RelationMessage, Tuple};
 use super::relation::Relation;
 use super::source::{Messages, Source};
 use super::{Flaw, Lsn};
-use crate::debezium::{Change, TableId};
+use crate::debezium::{Change, Failures, TableId};
 
 /// Decodes the messages of one connection.
 #[derive(Clone, Debug)]
@@ -139,23 +139,23 @@ impl Changes {
             }
             Message::Origin { lsn, name } => self.source.origin = Some((name.into(), lsn)),
             Message::Insert { relation, new } => {
-                self.change(now_ms, context, lsn, relation, into, |table, settings| {
-                    Ok(Change::Create(row(table, settings, new)?))
+                self.change(now_ms, context, lsn, relation, into, |table, settings, failures| {
+                    Ok(Change::Create(row(table, settings, failures, new)?))
                 })?
             }
             Message::Update { relation, old, new } => {
-                self.change(now_ms, context, lsn, relation, into, |table, settings| {
-                    update(table, settings, old, new)
+                self.change(now_ms, context, lsn, relation, into, |table, settings, failures| {
+                    update(table, settings, failures, old, new)
                 })?;
             }
             Message::Delete { relation, old } => {
-                self.change(now_ms, context, lsn, relation, into, |table, settings| {
-                    Ok(Change::Delete(row(table, settings, old)?))
+                self.change(now_ms, context, lsn, relation, into, |table, settings, failures| {
+                    Ok(Change::Delete(row(table, settings, failures, old)?))
                 })?
             }
             Message::Truncate { relations } => {
                 for relation in relations {
-                    self.change(now_ms, context, lsn, relation, into, |_, _| Ok(Change::Truncate))?;
+                    self.change(now_ms, context, lsn, relation, into, |_, _, _| Ok(Change::Truncate))?;
                 }
             }
             Message::Logical { is_transactional, prefix, content } => {
@@ -188,11 +188,13 @@ impl Changes {
         lsn: Lsn,
         oid: u32,
         into: &mut Vec<SourceRecord>,
-        decode: impl FnOnce(&mut Relation, &Settings) -> Result<Change, Error>,
+        decode: impl FnOnce(&mut Relation, &Settings, &mut Failures) -> Result<Change, Error>,
     ) -> Result<(), Error> {
         let known = self.relations.get_mut(&oid).ok_or_else(|| violation("a change of an unknown table"))?;
         let Some(relation) = known else { return Ok(()) };
-        let (change, last_commit) = (decode(relation, &context.settings)?, context.offset().last_commit);
+        let change = decode(relation, &context.settings, &mut context.emitter.failures);
+        let Some(change) = context.emitter.failures.skip_change(change)? else { return Ok(()) };
+        let last_commit = context.offset().last_commit;
         let source = self.source.value(&context.emitter, Some(relation.id()), lsn, last_commit);
         context.emitter.change(relation.table(), change, source, now_ms, into);
         Ok(())
@@ -240,24 +242,30 @@ fn check_width(relation: &Relation, tuple: Tuple<'_>) -> Result<(), Error> {
     if tuple.len == relation.width() { Ok(()) } else { Err(violation("a row that does not match its table")) }
 }
 
-fn row(relation: &mut Relation, settings: &Settings, tuple: Tuple<'_>) -> Result<Vec<Value>, Error> {
+fn row(
+    relation: &mut Relation,
+    settings: &Settings,
+    failures: &mut Failures,
+    tuple: Tuple<'_>,
+) -> Result<Vec<Value>, Error> {
     check_width(relation, tuple)?;
-    relation.row(settings, tuple.cells())
+    relation.row(settings, failures, tuple.cells())
 }
 
 /// The old row has the values in TOAST storage that the new one lacks, if they are part of the replica identity.
 fn update(
     relation: &mut Relation,
     settings: &Settings,
+    failures: &mut Failures,
     old: Option<Tuple<'_>>,
     new: Tuple<'_>,
 ) -> Result<Change, Error> {
-    let Some(old) = old else { return Ok(Change::Update(None, row(relation, settings, new)?)) };
+    let Some(old) = old else { return Ok(Change::Update(None, row(relation, settings, failures, new)?)) };
     check_width(relation, new)?;
-    let before = row(relation, settings, old)?;
+    let before = row(relation, settings, failures, old)?;
     let merged = old.cells().zip(new.cells()).map(|cells| match cells {
         (old @ Cell::Text(_), Cell::Unchanged) => old,
         (_, new) => new,
     });
-    Ok(Change::Update(Some(before), relation.row(settings, merged)?))
+    Ok(Change::Update(Some(before), relation.row(settings, failures, merged)?))
 }

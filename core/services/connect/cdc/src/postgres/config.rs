@@ -2,29 +2,26 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use klamm_common::config::SecretText;
 use klamm_connect_api::{
     Access, Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Kind, Schema, Validator,
 };
-use klamm_connect_database::{Dialect, Target};
+use klamm_connect_database::{Dialect, Placeholder, Target};
 use klamm_service::config::keys::{choice, flag, number, text};
 use klamm_wire::Str;
 
-use super::types::hex;
 use crate::debezium::keys::{self, group};
 use crate::debezium::{Filter, Flavor, Options, SnapshotMode, optional, required, source_schema};
 
 const FLAVOR: Flavor = Flavor { name: "postgresql", namespace: "schema", port: "5432" };
 
-pub(super) const DEFAULT_PLACEHOLDER: &str = "__debezium_unavailable_value";
+pub(super) const DROPS_SLOT: &str = "slot.drop.on.stop";
+const AUTOCREATE: &str = "publication.autocreate.mode";
 
 /// Keys that are accepted only without a value, or with one of these.
 const UNSUPPORTED: &[(&str, &[&str])] = &[
-    ("database.initial.statements", &[]),
     ("database.connection.factory.class", &[]),
     ("replica.identity.autoset.values", &[]),
-    ("slot.drop.on.stop", &["false"]),
     ("slot.stream.params", &[]),
     ("xmin.fetch.interval.ms", &["0"]),
 ];
@@ -53,7 +50,7 @@ pub(super) struct Settings {
     pub(super) autocreate: Autocreate,
     pub(super) status_interval_ms: i64,
     pub(super) confirms: bool,
-    pub(super) placeholder: Bytes,
+
     pub(super) message_prefixes: Filter,
     /// The schema of `source`.
     pub(super) source: Schema,
@@ -70,7 +67,10 @@ impl Settings {
             ("no_tables", Autocreate::NoTables),
             ("disabled", Autocreate::Disabled),
         ];
-        let autocreate = modes.into_iter().find(|(name, _)| values.is("publication.autocreate.mode", name));
+        let autocreate = modes.into_iter().find(|(name, _)| values.is(AUTOCREATE, name));
+        // A publication of all tables makes the server refuse updates of those without a key. With decoderbufs, nobody expects one.
+        let is_expected = values.is("plugin.name", "pgoutput") || config.contains_key(AUTOCREATE);
+        let otherwise = if is_expected { Autocreate::AllTables } else { Autocreate::Disabled };
         let own = [
             required("schema", Kind::String),
             required("table", Kind::String),
@@ -85,10 +85,10 @@ impl Settings {
             database: text("database.dbname").into(),
             slot: text("slot.name").into(),
             publication: text("publication.name").into(),
-            autocreate: autocreate.map_or(Autocreate::AllTables, |(_, mode)| mode),
+            autocreate: autocreate.map_or(otherwise, |(_, mode)| mode),
             status_interval_ms: values.integer("status.update.interval.ms").unwrap_or_default(),
             confirms: values.boolean("flush.lsn.source") && !values.is("lsn.flush.mode", "manual"),
-            placeholder: placeholder(text("unavailable.value.placeholder")).unwrap_or_default(),
+
             message_prefixes: Filter::of(values, "message.prefix")?,
             source: source_schema(FLAVOR, own),
             options,
@@ -151,10 +151,19 @@ fn connection() -> [ConfigKey; 7] {
     ]
 }
 
-fn replication() -> [ConfigKey; 10] {
+fn replication() -> [ConfigKey; 11] {
     let strategies = &["trust_offset", "trust_slot", "trust_greater_lsn", "no_validation"];
     [
-        choice("plugin.name", &["pgoutput"], "The output plugin."),
+        choice(
+            "plugin.name",
+            &["pgoutput", "decoderbufs"],
+            "The output plugin. pgoutput is used in both cases.",
+        ),
+        flag(
+            DROPS_SLOT,
+            "false",
+            "Whether the slot is dropped when the task stops. Changes until its next start are lost.",
+        ),
         text("slot.name", "The replication slot. Each connector needs its own.")
             .default("debezium")
             .validator(Validator::Custom(check_slot_name)),
@@ -163,7 +172,7 @@ fn replication() -> [ConfigKey; 10] {
             .default("dbz_publication")
             .validator(Validator::Custom(|name| Dialect::Postgres.check_name(name))),
         choice(
-            "publication.autocreate.mode",
+            AUTOCREATE,
             &["all_tables", "filtered", "no_tables", "disabled"],
             "How a missing publication is created. With filtered, its tables also follow the filters.",
         ),
@@ -188,8 +197,6 @@ fn replication() -> [ConfigKey; 10] {
 }
 
 fn types() -> [ConfigKey; 5] {
-    let check_placeholder =
-        |text: &str| placeholder(text).map(drop).ok_or_else(|| "Not hexadecimal".to_owned());
     [
         choice("interval.handling.mode", &["numeric", "string"], "The type of intervals."),
         choice("hstore.handling.mode", &["json", "map"], "The type of hstore values."),
@@ -199,9 +206,8 @@ fn types() -> [ConfigKey; 5] {
             "false",
             "Whether the text of unsupported types is delivered as bytes.",
         ),
-        text("unavailable.value.placeholder", "The value of a TOAST column that an update has not changed.")
-            .default(DEFAULT_PLACEHOLDER)
-            .validator(Validator::Custom(check_placeholder)),
+        text(Placeholder::KEY, "The value of a TOAST column that an update has not changed.")
+            .default(Placeholder::DEFAULT),
     ]
 }
 
@@ -218,8 +224,26 @@ fn check_slot_name(name: &str) -> Result<(), String> {
     }
 }
 
-fn placeholder(text: &str) -> Option<Bytes> {
-    text.strip_prefix("hex:").map_or_else(|| Some(Bytes::copy_from_slice(text.as_bytes())), hex)
+pub(super) fn warnings(config: &Config) -> Vec<ConfigError> {
+    let mut warnings = keys::warnings(config);
+    let Ok(settings) = Settings::parse(config, &Access::default()) else { return warnings };
+
+    if settings.is("plugin.name", "decoderbufs") {
+        warnings.push(ConfigError::new(
+            "plugin.name",
+            "pgoutput replaces decoderbufs, and needs a publication and a slot of its own",
+        ));
+    }
+    if settings.is_on(DROPS_SLOT) {
+        warnings.push(ConfigError::new(
+            DROPS_SLOT,
+            format!("With {DROPS_SLOT}, changes are lost whenever the task restarts"),
+        ));
+    }
+    warnings.extend(
+        settings.target.warnings.into_iter().map(|message| ConfigError::new("database.hostname", message)),
+    );
+    warnings
 }
 
 /// Debezium passes these keys to the JDBC driver.
@@ -239,6 +263,7 @@ fn target(options: &Options, config: &Config, access: &Access) -> Result<Target,
     target.password = config.get("database.password").map(|password| SecretText::new(password.as_str()));
     let timeout_ms = values.integer("database.query.timeout.ms").filter(|ms| *ms > 0);
     target.timeout = timeout_ms.map(|ms| Duration::from_millis(ms.cast_unsigned()));
+    target.initial_statements = options.initial_statements();
     let config = keys::modernize(config);
     let properties = || {
         let set = config.iter().filter(|(_, value)| !value.trim().is_empty());

@@ -8,6 +8,7 @@ pub mod catalog;
 mod changes;
 mod config;
 mod context;
+mod coverage;
 mod flaw;
 mod lsn;
 mod offset;
@@ -33,7 +34,6 @@ use klamm_connect_api::{
 };
 use klamm_connect_builtin::Fixed;
 
-use crate::debezium::keys;
 use config::Settings;
 pub use flaw::Flaw;
 pub use lsn::Lsn;
@@ -82,7 +82,7 @@ impl ConnectorClass for PostgresConnector {
     }
 
     fn warnings(&self, config: &Config) -> Vec<ConfigError> {
-        keys::warnings(config)
+        config::warnings(config)
     }
 
     fn supports_exactly_once(&self, _: &Config) -> bool {

@@ -3,7 +3,7 @@
 use klamm_connect_api::Error;
 
 use super::catalog::Slot;
-use super::config::Settings;
+use super::config::{DROPS_SLOT, Settings};
 use super::offset::{Offset, Stage};
 use super::{Flaw, Lsn};
 use crate::debezium::SnapshotMode;
@@ -51,6 +51,7 @@ pub(super) fn choose(
             {
                 snapshots = true;
             }
+            Some(Gap::NoSlot) if settings.is_on(DROPS_SLOT) => {}
             Some(gap) => return Err(gap.explain(settings, offset)),
         }
         // A slot at the offset's own transaction says nothing about the events inside it.

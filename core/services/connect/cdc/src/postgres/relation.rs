@@ -8,7 +8,7 @@ use super::catalog::{Attribute, Captured, Description, Server};
 use super::config::Settings;
 use super::pgoutput::{Cell, RelationColumn, RelationMessage};
 use super::types::{Codec, Resolver};
-use crate::debezium::{Column, Table, TableId};
+use crate::debezium::{Column, Failures, Table, TableId};
 
 #[derive(Clone, Debug)]
 struct Decoder {
@@ -113,30 +113,49 @@ impl Relation {
     pub(super) fn row<'a>(
         &mut self,
         settings: &Settings,
+        failures: &mut Failures,
         cells: impl Iterator<Item = Cell<'a>>,
     ) -> Result<Vec<Value>, Error> {
-        let (mut row, mut is_relaxed) = (Vec::with_capacity(self.columns.len()), false);
+        let mut is_relaxed = false;
+        let row = self.convert(settings, failures, cells, &mut is_relaxed);
+        if is_relaxed {
+            self.table =
+                Table::new(&settings.options, self.id().clone(), &self.columns, &self.key, &settings.source)?;
+        }
+        row
+    }
+
+    /// Sets `is_relaxed` if a column has become optional, also if a later one fails.
+    fn convert<'a>(
+        &mut self,
+        settings: &Settings,
+        failures: &mut Failures,
+        cells: impl Iterator<Item = Cell<'a>>,
+        is_relaxed: &mut bool,
+    ) -> Result<Vec<Value>, Error> {
+        let mut row = Vec::with_capacity(self.columns.len());
         for ((cell, decoder), column) in cells.zip(&self.decoders).zip(&mut self.columns) {
             let value = match (decoder, cell) {
                 (None, _) => Ok(Value::Null),
                 (Some(decoder), Cell::Text(bytes)) => decoder.codec.decode_bytes(bytes),
-                (Some(decoder), Cell::Unchanged) => decoder.codec.unavailable(&settings.placeholder),
+                (Some(decoder), Cell::Unchanged) => decoder.codec.unavailable(&settings.options.placeholder),
                 (Some(decoder), Cell::Absent) if !column.is_optional => Ok(decoder.filler.clone()),
-                (Some(_), Cell::Absent | Cell::Null) => {
-                    // The column has become NOT NULL since this change.
-                    is_relaxed |= !std::mem::replace(&mut column.is_optional, true);
-                    Ok(Value::Null)
-                }
+                (Some(_), Cell::Absent | Cell::Null) => Ok(Value::Null),
             };
-            let value = value.map_err(|reason| self.table.invalid_value(row.len(), reason))?;
-            if let Value::Array(elements) = &value {
-                is_relaxed |= admit_nulls(column, elements);
-            }
+            let value = match value.map_err(|reason| self.table.invalid_value(row.len(), reason)) {
+                // A null would merge different keys, or overwrite an unchanged value.
+                Err(error) if cell != Cell::Unchanged && !self.table.is_key(row.len()) => {
+                    failures.replace_value(error).map(|()| Value::Null)
+                }
+                result => result,
+            }?;
+            *is_relaxed |= match &value {
+                Value::Array(elements) => admit_nulls(column, elements),
+                // The value is replaced, or the column has become NOT NULL since this change.
+                Value::Null => decoder.is_some() && !std::mem::replace(&mut column.is_optional, true),
+                _ => false,
+            };
             row.push(value);
-        }
-        if is_relaxed {
-            self.table =
-                Table::new(&settings.options, self.id().clone(), &self.columns, &self.key, &settings.source)?;
         }
         Ok(row)
     }

@@ -85,6 +85,7 @@ pub(super) fn publication_change(
     settings: &Settings,
     inspection: &Inspection,
 ) -> Result<Option<String>, ConfigError> {
+    super::coverage::check(settings, inspection)?;
     let name = quote(&settings.publication);
     let tables = || inspection.tables.captured.iter().filter(|table| table.is_logged);
     let list = tables().map(table_reference).collect::<Vec<_>>().join(", ");

@@ -6,7 +6,7 @@ use klamm_service::Event;
 use klamm_wire::Str;
 
 use super::Lsn;
-use super::catalog::{DROP_SLOT, Inspection};
+use super::catalog::{Captured, DROP_SLOT, Inspection};
 use super::context::{CallResult, Context, Database, Lane};
 use super::offset::{Offset, Stage};
 use super::plan::{self, Plan};
@@ -134,9 +134,13 @@ fn on_inspected(
 }
 
 fn warn_of_unpublished(cx: &mut Cx<'_>, context: &Context, inspection: &Inspection) {
+    let has_own_changes = |table: &&Captured| match inspection.tables.is_published_via_root {
+        true => table.parent.is_none(),
+        false => !table.is_partitioned,
+    };
     let mut tables =
-        inspection.tables.captured.iter().filter(|table| !table.is_published && !table.is_partitioned);
-    if let Some(first) = tables.next().filter(|_| !context.settings.is_on("publish.via.partition.root")) {
+        inspection.tables.captured.iter().filter(has_own_changes).filter(|table| !table.is_published);
+    if let Some(first) = tables.next() {
         let event = Event::warn("the publication lacks captured tables, so their changes are not delivered");
         let event = event
             .with("publication", context.settings.publication.clone())

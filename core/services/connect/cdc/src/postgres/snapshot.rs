@@ -203,7 +203,9 @@ fn convert(
         let cell = |position: &Option<usize>| {
             position.map_or(Cell::Absent, |at| row.get(at).map_or(Cell::Null, Cell::Text))
         };
-        let values = relation.row(&context.settings, positions.iter().map(cell))?;
+        let values =
+            relation.row(&context.settings, &mut context.emitter.failures, positions.iter().map(cell));
+        let Some(values) = context.emitter.failures.skip_change(values)? else { continue };
         context.emitter.change(relation.table(), Change::Read(values), source.clone(), cx.now.wall_ms, into);
     }
     Ok(())

@@ -211,10 +211,11 @@ impl Stream {
         Ok(())
     }
 
-    /// Sends the last status update, and ends the connection.
-    pub(super) fn close(mut self, cx: &mut Cx<'_>, context: &mut Context) {
+    /// Sends the last status update, and ends the replication connection.
+    pub(super) fn close(mut self, cx: &mut Cx<'_>, context: &mut Context) -> Database {
         let status = self.status(context);
         context.calls.start(cx, Lane::Report, ReplicationCall::Close(self.connection, status));
+        self.database
     }
 
     fn consume(

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use klamm_connect_api::{
     Cx, Error, Input, Machine, Position, SourceRecord, SourceTask, TaskContext, Written,
 };
+use klamm_connect_database::{Param, Rows, Statement, outcome};
 use klamm_service::{Backoff, Event, Metrics, Timestamp, earliest};
 
-use super::config::Settings;
+use super::catalog::DROP_SLOT;
+use super::config::{DROPS_SLOT, Settings};
 use super::context::{CallResult, Calls, Context, Database, Lane};
 use super::offset::{Offset, Stage};
 use super::setup::{Exported, Progress, Setup};
@@ -24,6 +26,8 @@ enum Phase {
     Snapshot(Box<Snapshot>),
     Opening(Database, Opening),
     Streaming(Box<Stream>),
+    /// After `Stop` with `slot.drop.on.stop`: the slot is released, and then dropped.
+    Dropping(Database),
     /// After the snapshot of `initial_only`, after a failure, or after `Stop`.
     Ended,
 }
@@ -98,6 +102,18 @@ impl CaptureTask {
                 }
             }
             Phase::Streaming(stream) => stream.on_reply(cx, context, lane, reply)?,
+            Phase::Dropping(database) if lane == Lane::Report => {
+                let statement = Statement::with(DROP_SLOT, vec![Param::Text(context.settings.slot.clone())]);
+                context.calls.execute(cx, &database.session, [statement]);
+            }
+            Phase::Dropping(_) => {
+                if let Err(error) = outcome::<Vec<Rows>>(reply) {
+                    context.observe(
+                        cx,
+                        Event::warn("cannot drop the replication slot").with("reason", error.to_string()),
+                    );
+                }
+            }
             Phase::Waiting(_) | Phase::Ended => {}
         }
         Ok(())
@@ -173,7 +189,10 @@ impl Machine for CaptureTask {
             Input::Stop => {
                 self.context.calls.cancel_all(cx);
                 if let Phase::Streaming(stream) = std::mem::replace(&mut self.phase, Phase::Ended) {
-                    stream.close(cx, &mut self.context);
+                    let database = stream.close(cx, &mut self.context);
+                    if self.context.settings.is_on(DROPS_SLOT) {
+                        self.phase = Phase::Dropping(database);
+                    }
                 }
             }
             _ => {}
@@ -192,10 +211,11 @@ impl Machine for CaptureTask {
     }
 
     fn has_stopped(&self) -> bool {
-        self.context.calls.is_free(Lane::Report)
+        self.context.calls.is_free(Lane::Report) && self.context.calls.is_free(Lane::Control)
     }
 
     fn metrics(&self, into: &mut Metrics) {
+        self.context.emitter.failures.metrics(&self.context.connector, into);
         let labels = [("connector", &*self.context.connector)];
         let mut flag = |name, help, holds: bool| into.gauge(name, help, &labels, f64::from(u8::from(holds)));
         let (is_snapshot, is_stream) =
@@ -209,6 +229,7 @@ impl SourceTask for CaptureTask {
     fn poll(&mut self, cx: &mut Cx<'_>, into: &mut Vec<SourceRecord>) -> Result<(), Error> {
         if self.failure.is_none() {
             self.failure = self.produce(cx, into).or_else(|error| self.on_failure(cx, error)).err();
+            self.context.emitter.failures.log(cx);
             self.report_offset(into);
         }
         self.failure.take_if(|_| into.is_empty()).map_or(Ok(()), Err)

@@ -34,20 +34,20 @@ impl Binding {
         let dialect = options.connection.dialect();
         let operation = match (verb, options.insert_mode) {
             (Verb::Delete, _) => Operation::Delete,
+            // An upsert would need a value for each column.
+            _ if shape.fields.iter().any(|field| field.is_unavailable) => Operation::Update,
             (Verb::Write, InsertMode::Insert) => Operation::Insert,
             (Verb::Write, InsertMode::Upsert) => Operation::Upsert,
             (Verb::Write, InsertMode::Update) => Operation::Update,
         };
         let by_name: BTreeMap<_, _> =
             table.columns.iter().map(|it| (column_identity(dialect, &it.name), it)).collect();
-        let (mut columns, mut sources, mut missing, mut kept) =
-            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (mut columns, mut sources, mut missing) = (Vec::new(), Vec::new(), Vec::new());
         for (index, field) in shape.fields.iter().enumerate() {
             match by_name.get(&column_identity(dialect, &field.column)) {
                 None => missing.push(index),
-                Some(_) if field.is_unavailable && operation == Operation::Update => {}
+                Some(_) if field.is_unavailable => {}
                 Some(column) => {
-                    kept.extend(field.is_unavailable.then_some(columns.len()));
                     columns.push((*column).clone());
                     sources.push((index, Semantic::of(field.schema.as_ref())));
                 }
@@ -66,7 +66,7 @@ impl Binding {
                 table: shape.table.clone(),
                 columns,
                 key_count: shape.key_count,
-                kept,
+                needs_row: shape.is_incomplete_creation,
             },
             sources,
             missing,
@@ -85,11 +85,11 @@ impl Binding {
 
     /// Whether the statement would have nothing to write.
     pub(super) fn is_empty(&self) -> bool {
-        let Template { operation, columns, key_count, .. } = &self.template;
-        columns.len() == if *operation == Operation::Update { *key_count } else { 0 }
+        let Template { operation, columns, key_count, needs_row, .. } = &self.template;
+        !needs_row && columns.len() == if *operation == Operation::Update { *key_count } else { 0 }
     }
 
-    /// Appends the parameters of a row. `on_rounded` gets the position of each column whose time is rounded.
+    /// Appends the parameters of a row. `on_rounded` gets the position of each column whose value is rounded.
     pub(super) fn encode(
         &self,
         encoder: &mut Encoder<'_>,

@@ -12,8 +12,8 @@ use super::config::{InsertMode, KeyMode, Options};
 use super::shape::{Form, Layout, Place, Shape};
 use crate::connection::Vendor;
 
-/// What Debezium sends for a large value that an update has not changed.
-const UNAVAILABLE: &str = "__debezium_unavailable_value";
+pub(super) const INCOMPLETE_ROW: &str = "the record has a placeholder instead of a large value, and no stored row has that value. \
+    Set the source table's REPLICA IDENTITY to FULL";
 const LAYOUTS_PER_TOPIC: usize = 32;
 const TOPICS_MAX: usize = 10_000;
 const COORDINATES: [&str; 3] = ["__connect_topic", "__connect_partition", "__connect_offset"];
@@ -91,7 +91,7 @@ impl Reader {
             // With the key in the value, the delete event before the tombstone has deleted the row. Without `source`, the table is unknown.
             let is_usable = options.key_mode != KeyMode::RecordValue && !options.naming.uses_source();
             return match (options.deletes && is_usable, options.skips_tombstones) {
-                (true, _) => self.row(Verb::Delete, record, None),
+                (true, _) => self.row(Verb::Delete, record, None, false),
                 (false, true) => Ok(Action::Skip),
                 (false, false) => {
                     Err("The record is a tombstone. Set delete.enabled=true, or remove tombstones \
@@ -101,7 +101,7 @@ impl Reader {
             };
         }
         let Some(operation) = operation(&record.value).filter(|_| options.vendor == Vendor::Debezium) else {
-            return self.row(Verb::Write, record, None);
+            return self.row(Verb::Write, record, None, false);
         };
         let table = || options.naming.table(&record.topic, |name| source_field(&record.value, name));
         let (verb, part) = match &*operation {
@@ -119,13 +119,18 @@ impl Reader {
         let table = options.naming.uses_source().then(table).transpose()?;
         let is_read = verb == Verb::Write || options.key_mode == KeyMode::RecordValue;
         record.value = if is_read { take_field(&mut record.value, part) } else { Data::default() };
-        self.row(verb, record, table)
+        self.row(verb, record, table, &*operation != "u")
     }
 
     /// `table` is given if it does not follow from the topic.
-    fn row(&mut self, verb: Verb, mut record: Record, table: Option<TableName>) -> Result<Action, String> {
-        let (replaces_null, is_insert) =
-            (self.options.replaces_null, self.options.insert_mode == InsertMode::Insert);
+    fn row(
+        &mut self,
+        verb: Verb,
+        mut record: Record,
+        table: Option<TableName>,
+        creates: bool,
+    ) -> Result<Action, String> {
+        let options = self.options.clone();
         let layout = self.layout(verb == Verb::Delete, &record, table)?;
         let mut shape = layout.shape.clone();
         let mut values = Vec::with_capacity(layout.places.len());
@@ -135,7 +140,7 @@ impl Reader {
                 Place::Key(index) => take_at(&mut record.key.value, index),
                 Place::Value(index) => take_at(&mut record.value.value, index),
             };
-            if value.is_null() && replaces_null {
+            if value.is_null() && options.replaces_null {
                 value = field.schema.as_ref().and_then(Schema::default_value).cloned().unwrap_or_default();
             }
             if value.is_null() && index < shape.key_count {
@@ -144,8 +149,17 @@ impl Reader {
                     field.column, shape.table
                 ));
             }
-            if !is_insert && index >= shape.key_count && is_unavailable(&value) {
-                Arc::make_mut(&mut shape).fields[index].is_unavailable = true;
+            if index >= shape.key_count && options.placeholder.matches(&value) {
+                if options.insert_mode == InsertMode::Insert {
+                    return Err(format!(
+                        "Cannot write to column {} of table {}: {INCOMPLETE_ROW}",
+                        field.column, shape.table
+                    ));
+                }
+                let shape = Arc::make_mut(&mut shape);
+                shape.fields[index].is_unavailable = true;
+                shape.is_incomplete_creation =
+                    creates || record.headers.iter().any(|header| &*header.name == "__debezium.oldkey");
             }
             values.push(value);
         }
@@ -244,19 +258,6 @@ fn header_fields(headers: Vec<Header>) -> Data {
     Data::schemaless(Value::Map(
         by_name.into_iter().map(|(name, value)| (Value::String(name), value)).collect(),
     ))
-}
-
-pub(super) fn is_unavailable(value: &Value) -> bool {
-    match value {
-        Value::String(text) => **text == *UNAVAILABLE,
-        Value::Bytes(bytes) => bytes == UNAVAILABLE.as_bytes(),
-        // An array of integers has the bytes of the placeholder as its elements.
-        Value::Array(items) if items.len() == UNAVAILABLE.len() => {
-            items.iter().map(Value::as_i64).eq(UNAVAILABLE.bytes().map(|byte| Some(byte.into())))
-        }
-        Value::Array(items) => matches!(&items[..], [item] if is_unavailable(item)),
-        _ => false,
-    }
 }
 
 fn size_bytes(value: &Value) -> usize {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
-use klamm_connect_database::{Dialect, TableName};
+use klamm_connect_database::{Dialect, Placeholder, Role, TableName};
+use klamm_connect_transforms::PlainJson;
 use klamm_service::config::keys::{choice, flag};
 
 use super::naming::Naming;
@@ -14,6 +15,7 @@ use crate::flaw::Flaw;
 use crate::link::Retries;
 
 pub(super) const OFFSETS_TABLE: &str = "klamm.offsets.table";
+const EXACT: &str = "klamm.exact.values";
 
 /// Keys that are accepted only with the value that describes what Klamm does.
 const FIXED: [(&str, &str); 7] = [
@@ -66,6 +68,8 @@ pub(super) struct Options {
     pub(super) skips_tombstones: bool,
     pub(super) replaces_null: bool,
     pub(super) reduces: bool,
+    pub(super) is_exact: bool,
+    pub(super) placeholder: Placeholder,
     pub(super) batch_size: usize,
     pub(super) retries: Retries,
     pub(super) offsets_table: Option<TableName>,
@@ -139,6 +143,12 @@ pub(super) fn definition(vendor: Vendor) -> ConfigDef {
             "true",
             "Whether only the last change of a key in a batch is written.",
         ))
+        .key(flag(EXACT, "false", "Whether a value is refused if its column would round or shorten it."))
+        .key(text(
+            Placeholder::KEY,
+            Placeholder::DEFAULT,
+            "The source's value for an unchanged column. If empty, all values are written.",
+        ))
         .key(text(
             OFFSETS_TABLE,
             "",
@@ -193,7 +203,10 @@ impl Options {
     pub(super) fn read(vendor: Vendor, config: &Config, access: &Access) -> Result<Self, ConfigError> {
         refuse_others(config, &FIXED)?;
         let (settings, names) = (definition(vendor).parse(config)?, names(vendor));
-        let connection = Connection::read(vendor, config, &settings, access)?;
+        let mut connection = Connection::read(vendor, config, &settings, access)?;
+        if connection.target.role == Role::Any && !connection.target.other_hosts.is_empty() {
+            connection.target.role = Role::Preferred(true);
+        }
         let naming = Naming::read(vendor, config, &settings, &connection.target)?;
         let is_debezium = vendor == Vendor::Debezium;
         let allows =
@@ -216,7 +229,9 @@ impl Options {
             truncates: is_debezium && settings.boolean("truncate.enabled"),
             skips_tombstones: is_debezium
                 || (vendor == Vendor::Aiven && settings.boolean("handle.tombstone")),
-            replaces_null: !is_debezium && settings.boolean("replace.null.with.default"),
+            replaces_null: !is_debezium && PlainJson::is_null_replaced(config),
+            is_exact: settings.boolean(EXACT),
+            placeholder: Placeholder::of(config)?,
             reduces: settings.boolean("use.reduction.buffer"),
             batch_size: settings.integer("batch.size").unwrap_or_default().max(1) as usize,
             retries: retries(&settings, names.retries, names.delay),

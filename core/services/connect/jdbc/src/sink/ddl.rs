@@ -117,7 +117,7 @@ impl Ddl<'_> {
         if dialect == Dialect::MySql && (lacks_default || matches!(class, Class::Json | Class::Bits)) {
             return None;
         }
-        let mut encoder = Encoder { dialect, zone, has_rounded: false };
+        let mut encoder = Encoder { dialect, zone, is_exact: true, has_rounded: false };
         match encoder.encode(&class, Datum::new(Some(schema), schema.default_value()?)).ok()? {
             Param::Integer(number) => self.literal(&number.to_string()),
             Param::Text(text) => self.literal(&text),

@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::str::FromStr as _;
 
+use bigdecimal::RoundingMode;
 use bigdecimal::num_bigint::BigInt;
 use bytes::Bytes;
 use klamm_connect_api::{Data, Kind, Schema, Value};
@@ -12,7 +13,7 @@ use klamm_connect_database::{Dialect, Param};
 use klamm_connect_transforms::PlainJson;
 use klamm_schema::BigDecimal;
 
-use super::change::{field, is_unavailable};
+use super::change::field;
 use super::semantic::{Moment, Semantic};
 use super::shape::parameter;
 use crate::catalog::Class;
@@ -29,7 +30,9 @@ type Encoded = Result<Param, String>;
 pub(super) struct Encoder<'a> {
     pub(super) dialect: Dialect,
     pub(super) zone: &'a Zone,
-    /// Set when a time has more fractional digits than its column.
+    /// Whether a value is refused instead of rounded. Fractional seconds are rounded in both cases.
+    pub(super) is_exact: bool,
+    /// Set when a value has more digits, or more trailing spaces, than its column.
     pub(super) has_rounded: bool,
 }
 
@@ -60,11 +63,9 @@ impl Encoder<'_> {
     pub(super) fn encode(&mut self, class: &Class, datum: Datum<'_>) -> Encoded {
         match (class, datum.value) {
             (_, Value::Null) => Ok(Param::Null),
-            (Class::Integer, _) => integer(datum),
-            (Class::Decimal(size), _) => decimal(datum, *size),
-            // MariaDB's JSON is text with a check, which the placeholder of an unchanged value must pass.
-            (Class::Text(None), _) if datum.semantic == Semantic::Json => json_value(datum),
-            (Class::Text(length), _) => limited(text(datum)?, *length),
+            (Class::Integer, _) => self.integer(datum),
+            (Class::Decimal(size), _) => self.decimal(datum, *size),
+            (Class::Text(length), _) => self.limited(text(datum)?, *length),
             (Class::Json, _) => json_value(datum),
             (Class::Date | Class::Time(_) | Class::LocalTimestamp(_) | Class::Instant(_), _) => {
                 self.temporal(class, datum)
@@ -74,7 +75,7 @@ impl Encoder<'_> {
             (Class::Bytes, Value::String(text)) => Ok(Param::Bytes(Bytes::copy_from_slice(text.as_bytes()))),
             (Class::Bytes, _) => Err(datum.mismatch()),
             (Class::Bits, Value::Bytes(bytes)) => self.bits(datum, bytes),
-            (Class::Bits, _) if self.dialect == Dialect::MySql => integer(datum),
+            (Class::Bits, _) if self.dialect == Dialect::MySql => self.integer(datum),
             (Class::Interval, Value::Int64(micros)) if datum.semantic == Semantic::MicroDuration => {
                 Ok(printed(format_args!("{micros} microseconds")))
             }
@@ -86,6 +87,7 @@ impl Encoder<'_> {
             },
             (Class::Geometry, Value::Struct(_)) => self.geometry(datum),
             (Class::Hstore, Value::Map(entries)) => hstore(entries),
+            (Class::Hstore, Value::String(text)) if text.starts_with('{') => hstore_of_json(text),
             (Class::Array(element), Value::Array(_)) => {
                 let mut literal = String::new();
                 self.array(element, datum, &mut literal).map(|()| Param::Text(literal.into()))
@@ -107,7 +109,7 @@ impl Encoder<'_> {
                 return Err(datum.mismatch() + ". The transform TimestampConverter converts numbers to times");
             }
         };
-        let out_of_range = || "the time is outside the years -9999 to 9999".to_owned();
+        let out_of_range = || "the time is out of range".to_owned();
         let local = |zone: &Zone| match moment {
             Moment::Instant(instant) => zone.local(instant).ok_or_else(out_of_range),
             Moment::Day(local) | Moment::Local(local) => Ok(local),
@@ -118,10 +120,12 @@ impl Encoder<'_> {
             (Class::Time(digits), Moment::Time(nanos)) => {
                 Some(time::format_time(self.noting(nanos, *digits)))
             }
-            (Class::Date, _) if local(self.zone)? % DAY_NANOS != 0 => {
-                return Err("the time of day would be lost".into());
+            (Class::Date, _) => {
+                if local(self.zone)? % DAY_NANOS != 0 {
+                    self.round(|| "the time of day would be lost".into())?;
+                }
+                time::format_date(local(self.zone)?)
             }
-            (Class::Date, _) => time::format_date(local(self.zone)?),
             (Class::LocalTimestamp(digits), _) => {
                 time::format_timestamp(self.noting(local(self.zone)?, *digits), "")
             }
@@ -202,38 +206,74 @@ fn printed(text: impl ToString) -> Param {
     Param::Text(text.to_string().into())
 }
 
-fn integer(datum: Datum<'_>) -> Encoded {
-    match *datum.value {
-        Value::Boolean(flag) => Ok(Param::Integer(flag.into())),
-        Value::Date(number) | Value::Time(number) => Ok(Param::Integer(number.into())),
-        Value::Timestamp(number) => Ok(Param::Integer(number)),
-        _ => match datum.value.as_i64() {
-            Some(number) => Ok(Param::Integer(number)),
-            None => {
-                let digits = exact(&*number(datum)?, Some(0))?;
-                Ok(digits.parse().map_or_else(|_| printed(&digits), Param::Integer))
-            }
-        },
+impl Encoder<'_> {
+    fn round(&mut self, reason: impl FnOnce() -> String) -> Result<(), String> {
+        self.has_rounded = true;
+        if self.is_exact { Err(reason()) } else { Ok(()) }
     }
-}
 
-/// PostgreSQL would report an overflow without the column.
-fn decimal(datum: Datum<'_>, size: Option<(i64, i64)>) -> Encoded {
-    match datum.value {
-        Value::String(text) if matches!(&**text, "NaN" | "Infinity" | "-Infinity") => {
-            Ok(Param::Text(text.clone()))
+    fn integer(&mut self, datum: Datum<'_>) -> Encoded {
+        let mode = match *datum.value {
+            Value::Boolean(flag) => return Ok(Param::Integer(flag.into())),
+            Value::Date(number) | Value::Time(number) => return Ok(Param::Integer(number.into())),
+            Value::Timestamp(number) => return Ok(Param::Integer(number)),
+            Value::Float32(_) | Value::Float64(_) => RoundingMode::HalfEven,
+            _ => RoundingMode::HalfUp,
+        };
+        if let Some(number) = datum.value.as_i64() {
+            return Ok(Param::Integer(number));
         }
-        Value::Float64(number) if !number.is_finite() => text(datum),
-        _ => {
-            let digits = exact(&*number(datum)?, size.map(|(_, scale)| scale))?;
-            let whole = digits.trim_start_matches(['-', '0']).bytes().take_while(u8::is_ascii_digit).count();
-            match size {
-                Some((precision, scale)) if whole as i64 > (precision - scale).max(0) => {
-                    Err(format!("the number has {whole} digits before the point"))
+        let digits = self.scaled(datum, 0, mode)?;
+        Ok(digits.parse().map_or_else(|_| printed(&digits), Param::Integer))
+    }
+
+    /// PostgreSQL would report an overflow without the column.
+    fn decimal(&mut self, datum: Datum<'_>, size: Option<(i64, i64)>) -> Encoded {
+        match (datum.value, datum.value.as_str(), size) {
+            (_, Some("NaN" | "NAN"), _) => Ok("NaN".into()),
+            (_, Some("Infinity" | "POSITIVE_INFINITY"), _) => Ok("Infinity".into()),
+            (_, Some("-Infinity" | "NEGATIVE_INFINITY"), _) => Ok("-Infinity".into()),
+            (Value::Float32(number), ..) if !number.is_finite() => text(datum),
+            (Value::Float64(number), ..) if !number.is_finite() => text(datum),
+            (.., None) => plain_number(datum),
+            (.., Some((precision, scale))) => {
+                let digits = self.scaled(datum, scale, RoundingMode::HalfUp)?;
+                let whole =
+                    digits.trim_start_matches(['-', '0']).bytes().take_while(u8::is_ascii_digit).count();
+                if whole as i64 > (precision - scale).max(0) {
+                    return Err(format!("the number has {whole} digits before the point"));
                 }
-                _ => Ok(Param::Text(digits.into())),
+                Ok(Param::Text(digits.into()))
             }
         }
+    }
+
+    /// The digits, with at most `scale` after the point. The modes are those of the servers' casts.
+    fn scaled(&mut self, datum: Datum<'_>, scale: i64, mode: RoundingMode) -> Result<String, String> {
+        let number = bounded_number(datum)?;
+        if number.fractional_digit_count() <= scale {
+            return Ok(number.to_plain_string());
+        }
+        let rounded = number.with_scale_round(scale, mode);
+        if rounded != *number {
+            self.round(|| format!("the number would be rounded to {scale} decimal places"))?;
+        }
+        Ok(rounded.to_plain_string())
+    }
+
+    /// Both servers cut trailing spaces without an error.
+    fn limited(&mut self, param: Param, length: Option<usize>) -> Encoded {
+        if let (Param::Text(text), Some(length)) = (&param, length)
+            && text.len() > length
+            && text.chars().count() > length
+        {
+            let reason = || format!("the text has {} characters", text.chars().count());
+            if text.chars().skip(length).any(|letter| letter != ' ') {
+                return Err(reason());
+            }
+            self.round(reason)?;
+        }
+        Ok(param)
     }
 }
 
@@ -256,23 +296,21 @@ fn number<'a>(datum: Datum<'a>) -> Result<Cow<'a, BigDecimal>, String> {
     }
 }
 
-/// The digits, if the number has no more than `scale` after the point.
-fn exact(number: &BigDecimal, scale: Option<i64>) -> Result<String, String> {
-    let (unscaled, own_scale) = number.as_bigint_and_scale();
-    if unscaled.bits() > 4 * DIGITS_MAX as u64 || own_scale.unsigned_abs() > DIGITS_MAX as u64 {
+fn bounded_number(datum: Datum<'_>) -> Result<Cow<'_, BigDecimal>, String> {
+    let number = number(datum)?;
+    let (unscaled, scale) = number.as_bigint_and_scale();
+    if unscaled.bits() > 4 * DIGITS_MAX as u64 || scale.unsigned_abs() > DIGITS_MAX as u64 {
         return Err("the number has too many digits".into());
     }
-    match scale.filter(|scale| *scale < own_scale).map(|scale| (scale, number.with_scale(scale))) {
-        Some((scale, cut)) if cut != *number => {
-            Err(format!("the number would be rounded to {scale} decimal places"))
-        }
-        Some((_, cut)) => Ok(cut.to_plain_string()),
-        None => Ok(number.to_plain_string()),
-    }
+    Ok(number)
+}
+
+fn plain_number(datum: Datum<'_>) -> Encoded {
+    Ok(Param::Text(bounded_number(datum)?.to_plain_string().into()))
 }
 
 fn text(datum: Datum<'_>) -> Encoded {
-    let out_of_range = || "the time is outside the years -9999 to 9999".to_owned();
+    let out_of_range = || "the time is out of range".to_owned();
     let float = |text: String| printed(text.replace("inf", "Infinity"));
     match (datum.value, datum.semantic.moment(datum.value)) {
         (Value::Null, _) => Ok(Param::Null),
@@ -286,20 +324,10 @@ fn text(datum: Datum<'_>) -> Encoded {
         (Value::Boolean(flag), _) => Ok(printed(flag)),
         (Value::Float32(number), _) => Ok(float(format!("{number:?}"))),
         (Value::Float64(number), _) => Ok(float(format!("{number:?}"))),
-        (Value::Decimal(_), _) => decimal(datum, None),
-        (Value::Struct(_), _) if datum.semantic == Semantic::VariableScaleDecimal => decimal(datum, None),
+        (Value::Decimal(_), _) => plain_number(datum),
+        (Value::Struct(_), _) if datum.semantic == Semantic::VariableScaleDecimal => plain_number(datum),
         (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => json(datum),
         (value, _) => value.as_i64().map(printed).ok_or_else(|| datum.mismatch()),
-    }
-}
-
-/// Both servers cut trailing spaces without an error.
-fn limited(param: Param, length: Option<usize>) -> Encoded {
-    match (&param, length) {
-        (Param::Text(text), Some(length)) if text.len() > length && text.chars().count() > length => {
-            Err(format!("the text has {} characters", text.chars().count()))
-        }
-        _ => Ok(param),
     }
 }
 
@@ -309,7 +337,6 @@ fn json_value(datum: Datum<'_>) -> Encoded {
         text.starts_with(['{', '[']) && serde_json::from_str::<&serde_json::value::RawValue>(text).is_ok()
     };
     match datum.value {
-        Value::String(_) if is_unavailable(datum.value) => json(datum),
         Value::String(text) if datum.schema.is_some() || is_document(text) => Ok(Param::Text(text.clone())),
         _ => json(datum),
     }
@@ -317,8 +344,19 @@ fn json_value(datum: Datum<'_>) -> Encoded {
 
 fn json(datum: Datum<'_>) -> Encoded {
     let (mut out, data) = (Vec::new(), Data { schema: datum.schema.cloned(), value: datum.value.clone() });
-    PlainJson::new(true).write(&mut out, &data).map_err(|error| error.message)?;
+    PlainJson::new(true).replaces_null(false).write(&mut out, &data).map_err(|error| error.message)?;
     std::str::from_utf8(&out).map(Param::from).map_err(|error| error.to_string())
+}
+
+/// Debezium's default for an `hstore`.
+fn hstore_of_json(text: &str) -> Encoded {
+    let object: std::collections::BTreeMap<String, Option<String>> =
+        serde_json::from_str(text).map_err(|_| "the text is not a JSON object of strings")?;
+    hstore(&Vec::from_iter(
+        object
+            .iter()
+            .map(|(key, value)| (key.as_str().into(), value.as_deref().map_or(Value::Null, Value::from))),
+    ))
 }
 
 fn hstore(entries: &[(Value, Value)]) -> Encoded {
@@ -352,8 +390,12 @@ mod tests {
     }
 
     fn encode(column: &str, schema: Option<Schema>, value: Value) -> String {
+        encode_with(true, column, schema, value)
+    }
+
+    fn encode_with(is_exact: bool, column: &str, schema: Option<Schema>, value: Value) -> String {
         let zone = Zone::parse("+02:00").unwrap();
-        let mut encoder = Encoder { dialect: Dialect::Postgres, zone: &zone, has_rounded: false };
+        let mut encoder = Encoder { dialect: Dialect::Postgres, zone: &zone, is_exact, has_rounded: false };
         match encoder.encode(&Class::parse(Dialect::Postgres, column), Datum::new(schema.as_ref(), &value)) {
             Ok(Param::Text(text)) => text.to_string() + if encoder.has_rounded { " rounded" } else { "" },
             Ok(other) => format!("{other:?}"),
@@ -362,7 +404,23 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_the_server_would_change_is_refused() {
+    fn by_default_a_value_is_rounded_as_the_server_would() {
+        for (column, value, expected) in [
+            ("numeric(10,2)", Value::Float64(0.1 + 0.2), "0.30 rounded"),
+            ("numeric(3,2)", "-1.005".into(), "-1.01 rounded"),
+            ("numeric(3,2)", "9.995".into(), "refused"),
+            ("integer", Value::Float64(2.5), "2"),
+            ("integer", "2.5".into(), "3"),
+            ("character varying(2)", "ab ".into(), "ab  rounded"),
+            ("character varying(2)", "abc".into(), "refused"),
+            ("date", Value::Timestamp(1), "1970-01-01 rounded"),
+        ] {
+            assert_eq!(encode_with(false, column, None, value.clone()), expected, "{value:?} in {column}");
+        }
+    }
+
+    #[test]
+    fn with_exact_values_one_that_the_server_would_change_is_refused() {
         for (column, value, expected) in [
             ("integer", Value::Float64(3.0), "3"),
             ("integer", Value::Float64(3.5), "refused"),
@@ -405,12 +463,8 @@ mod tests {
             ("bit(11)", bits, Value::Bytes(vec![1, 2].into()), "01000000001"),
             ("text[]", None, Value::Array(vec!["a\"\\,".into(), Value::Null]), r#"{"a\"\\,",NULL}"#),
             ("jsonb[]", None, Value::Array(vec![Value::Array(vec![Value::Int8(1)])]), r#"{"[1]"}"#),
-            (
-                "longtext",
-                named(Kind::String, "data.Json"),
-                "__debezium_unavailable_value".into(),
-                "\"__debezium_unavailable_value\"",
-            ),
+            ("timestamp with time zone", None, "+12345-01-01T00:00:00Z".into(), "12345-01-01 00:00:00"),
+            ("date", named(Kind::String, "time.IsoDate"), "-0043-03-15Z".into(), "0044-03-15 BC"),
             ("jsonb", None, "12".into(), "\"12\""),
             ("jsonb", None, Value::Map(vec![("a".into(), Value::Null)]), r#"{"a":null}"#),
             ("double precision", None, Value::Float64(f64::NEG_INFINITY), "-Infinity"),

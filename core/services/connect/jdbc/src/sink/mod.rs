@@ -82,7 +82,9 @@ impl ConnectorClass for Class {
     }
 
     fn warnings(&self, config: &Config) -> Vec<ConfigError> {
-        config::warnings(self.vendor, config)
+        let of_driver =
+            Options::read(self.vendor, config, &Access::default()).map(|it| it.connection.warnings());
+        [config::warnings(self.vendor, config), of_driver.unwrap_or_default()].concat()
     }
 
     fn probe(&self, config: &Config, access: &Access) -> Option<Box<dyn Probe>> {
@@ -103,7 +105,7 @@ impl ConnectorClass for Class {
     fn task(&self, _: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error> {
         let mut options = Options::read(self.vendor, &context.config, &context.access)?;
         options.flaw = self.flaw;
-        Ok(Task::Sink(Box::new(task::Writer::new(context.id.connector, Arc::new(options)))))
+        Ok(Task::Sink(Box::new(task::Writer::new(context.id, Arc::new(options)))))
     }
 }
 

@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use klamm_connect_api::Value;
-use klamm_connect_database::{Dialect, Param, Session, SqlError, Statement, TableName};
+use klamm_connect_database::{Dialect, Param, Rows, Session, SqlError, SqlErrorKind, Statement, TableName};
 use klamm_wire::Str;
 
 use super::binding::Binding;
-use super::change::{Action, Change, Verb};
+use super::change::{Action, Change, INCOMPLETE_ROW, Verb};
 use super::config::Options;
 use super::ddl::{Ddl, NewColumn, infer};
 use super::encode::Encoder;
@@ -52,7 +52,7 @@ pub(super) struct Batch {
     pub(super) first_statement: usize,
     /// The table and the template of each statement.
     pub(super) templates: Vec<(TableName, Option<Arc<Template>>)>,
-    /// The tables and columns whose times are rounded.
+    /// The tables and columns whose values are rounded.
     pub(super) rounded: BTreeSet<(TableName, Str)>,
 }
 
@@ -74,8 +74,19 @@ impl Batch {
                 "Cannot write to column {} ({}) of table {table}: {error}",
                 column.name, column.type_text
             ),
+            None if error.kind == SqlErrorKind::RowCount => {
+                format!("Cannot write to table {table}: {INCOMPLETE_ROW}, and copy this row by hand")
+            }
             None => format!("Cannot write to table {table}: {error}"),
         }
+    }
+
+    /// The table of each update that has found no row.
+    pub(super) fn missed(&self, results: &[Rows]) -> impl Iterator<Item = &TableName> {
+        let own = self.templates.iter().zip(results.iter().skip(self.first_statement));
+        own.filter_map(|((table, template), rows)| {
+            (template.as_ref()?.operation == Operation::Update && rows.affected == 0).then_some(table)
+        })
     }
 
     fn failed(&self, error: &SqlError) -> Option<&(TableName, Option<Arc<Template>>)> {
@@ -168,7 +179,10 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let (dialect, zone) = (self.options.connection.dialect(), &self.options.connection.zone);
-        let (start, mut encoder) = (self.params.len(), Encoder { dialect, zone, has_rounded: false });
+        let (start, mut encoder) = (
+            self.params.len(),
+            Encoder { dialect, zone, is_exact: self.options.is_exact, has_rounded: false },
+        );
         let on_rounded = |column| _ = self.rounded.insert((index, column));
         let encoded = binding.encode(&mut encoder, values, &mut self.params, on_rounded);
         encoded.map_err(|reason| self.reject(&shape.table, reason))?;

@@ -24,6 +24,8 @@ pub(super) struct Queue {
     /// Whether the server has refused the first change alone.
     is_first_suspect: bool,
     is_skipping: bool,
+    /// The changes that were below the stored offsets.
+    pub(super) skipped_count: u64,
     progress: SinkProgress,
 }
 
@@ -37,6 +39,7 @@ impl Queue {
             limit: batch_size,
             is_first_suspect: false,
             is_skipping: false,
+            skipped_count: 0,
             progress,
         }
     }
@@ -79,7 +82,10 @@ impl Queue {
     /// Skips the changes of the batch that have been written before. Returns whether that starts with this batch.
     pub(super) fn skip_below(&mut self, stored: &Offsets) -> bool {
         let written = self.batch().iter_mut().filter(|change| change.offset < stored[&change.partition]);
-        let is_skipping = written.map(|change| change.action = Action::Skip).count() > 0;
+        let actions =
+            Vec::from_iter(written.map(|change| std::mem::replace(&mut change.action, Action::Skip)));
+        self.skipped_count += actions.iter().filter(|action| !matches!(action, Action::Skip)).count() as u64;
+        let is_skipping = !actions.is_empty();
         !std::mem::replace(&mut self.is_skipping, is_skipping) && is_skipping
     }
 

@@ -20,6 +20,8 @@ pub(super) struct Shape {
     /// The key comes first.
     pub(super) fields: Vec<ShapeField>,
     pub(super) key_count: usize,
+    /// Whether the record creates its row, but has placeholders. That happens when an update changes a key.
+    pub(super) is_incomplete_creation: bool,
 }
 
 impl Shape {
@@ -142,7 +144,13 @@ impl Layout {
         let fields: Vec<_> =
             located.into_iter().map(|(name, schema, _)| field(options, &name, schema)).collect();
         check_columns(options.connection.dialect(), &fields)?;
-        Ok(Self { key, value, is_delete, shape: Arc::new(Shape { table, fields, key_count }), places })
+        Ok(Self {
+            key,
+            value,
+            is_delete,
+            shape: Arc::new(Shape { table, fields, key_count, is_incomplete_creation: false }),
+            places,
+        })
     }
 }
 

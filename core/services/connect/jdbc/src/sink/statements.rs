@@ -33,8 +33,8 @@ pub(super) struct Template {
     /// The key comes first.
     pub(super) columns: Vec<TableColumn>,
     pub(super) key_count: usize,
-    /// The positions of the columns that an upsert leaves unchanged in an existing row.
-    pub(super) kept: Vec<usize>,
+    /// Whether an update fails if its row does not exist.
+    pub(super) needs_row: bool,
 }
 
 impl Template {
@@ -48,7 +48,9 @@ impl Template {
             if self.operation == Operation::Update {
                 params.rotate_left(self.key_count);
             }
-            into.push(Statement::with(sql, params));
+            let mut statement = Statement::with(sql, params);
+            statement.expected_rows = self.needs_row.then_some(1);
+            into.push(statement);
             rows = later;
         }
     }
@@ -99,7 +101,9 @@ impl Template {
             Operation::Update => {
                 let assignments =
                     others.iter().map(|it| format!("{} = {}", self.dialect.quote(&it.name), next.plain()));
-                let assignments = assignments.collect::<Vec<_>>().join(", ");
+                let unchanged =
+                    others.is_empty().then(|| format!("{0} = {0}", self.dialect.quote(&key[0].name)));
+                let assignments = assignments.chain(unchanged).collect::<Vec<_>>().join(", ");
                 format!("UPDATE {table} SET {assignments} WHERE {}", next.condition(key))
             }
             Operation::Delete if key.len() == 1 => {
@@ -120,11 +124,10 @@ impl Template {
     fn on_conflict(&self) -> String {
         let names = self.names(&self.columns);
         let key = &names[..self.key_count];
-        let others =
-            names.iter().enumerate().skip(self.key_count).filter(|(index, _)| !self.kept.contains(index));
+        let others = names[self.key_count..].iter();
         let assignments: Vec<_> = match self.dialect {
-            Dialect::Postgres => others.map(|(_, name)| format!("{name} = EXCLUDED.{name}")).collect(),
-            Dialect::MySql => others.map(|(_, name)| format!("{name} = VALUES({name})")).collect(),
+            Dialect::Postgres => others.map(|name| format!("{name} = EXCLUDED.{name}")).collect(),
+            Dialect::MySql => others.map(|name| format!("{name} = VALUES({name})")).collect(),
         };
         match (self.dialect, assignments.join(", ")) {
             (Dialect::Postgres, set) if set.is_empty() => {

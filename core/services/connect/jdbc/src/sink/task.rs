@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 use std::sync::Arc;
 
-use klamm_connect_api::{Cx, Error, Input, Machine, Reply, SinkProgress, SinkRecord, SinkTask};
+use klamm_connect_api::{Cx, Error, Input, Machine, Reply, SinkProgress, SinkRecord, SinkTask, TaskId};
 use klamm_connect_database::{
     Dialect, Rows, Session, SqlCall, SqlError, SqlErrorKind, Statement, TableName, outcome,
 };
-use klamm_service::{CallError, Event, Timestamp, earliest};
+use klamm_service::{CallError, Event, Metrics, Timestamp, earliest};
 use klamm_wire::Str;
 
 use super::change::{Partition, Reader};
@@ -31,7 +31,9 @@ const DEFINITION_FAILURES_MAX: u32 = 5;
 
 #[derive(Clone, Debug)]
 pub(super) struct Writer {
-    connector: Str,
+    id: TaskId,
+    /// The updates that have found no row.
+    missed_count: u64,
     options: Arc<Options>,
     link: Link,
     reader: Reader,
@@ -59,7 +61,7 @@ enum Step {
 }
 
 impl Writer {
-    pub(super) fn new(connector: Str, options: Arc<Options>) -> Self {
+    pub(super) fn new(id: TaskId, options: Arc<Options>) -> Self {
         let dialect = options.connection.dialect();
         let setup = Statement::new(if dialect == Dialect::MySql { MYSQL_SETUP } else { POSTGRES_SETUP });
         Self {
@@ -71,13 +73,14 @@ impl Writer {
             offsets: options
                 .offsets_table
                 .clone()
-                .map(|name| OffsetsTable::new(name, dialect, connector.clone())),
+                .map(|name| OffsetsTable::new(name, dialect, id.connector.clone())),
             step: None,
             defined: None,
             definition_failures: 0,
             rounded: BTreeSet::new(),
             resume_at: None,
-            connector,
+            missed_count: 0,
+            id,
             options,
         }
     }
@@ -112,7 +115,7 @@ impl Writer {
             _ if unknown.is_empty() => {
                 if self.queue.skip_below(&offsets.stored) {
                     cx.observe(
-                        Event::info("skipping records below the stored offsets")
+                        Event::warn("skipping records below the stored offsets")
                             .with("table", name.to_string()),
                     );
                 }
@@ -163,7 +166,7 @@ impl Writer {
                 next.retain(|partition, offset| *offset > offsets.stored[partition]);
                 offsets.advance(&next, is_fenced)
             }
-            None if needs_locks && is_fenced => fence::locks(&self.connector, &next),
+            None if needs_locks && is_fenced => fence::locks(&self.id.connector, &next),
             None => Vec::new(),
         };
         batch.first_statement = statements.len();
@@ -203,7 +206,16 @@ impl Writer {
                     .expect("only an offsets table is loaded")
                     .on_loaded(partitions, &results);
             }
-            (Ok(_), Step::Write(batch, next)) => self.on_written(cx, batch, next),
+            (Ok(results), Step::Write(batch, next)) => {
+                let missed = Vec::from_iter(batch.missed(&results));
+                self.missed_count += missed.len() as u64;
+                if let Some(table) = missed.first() {
+                    let event =
+                        Event::warn("updates of missing rows are skipped").with("table", table.to_string());
+                    cx.observe(event.with("total", self.missed_count));
+                }
+                self.on_written(cx, batch, next);
+            }
             (Err(error), Step::Write(batch, next))
                 if error.kind == SqlErrorKind::Connection
                     && Flaw::UnknownIsCommitted.is_on(self.options.flaw) =>
@@ -217,7 +229,7 @@ impl Writer {
 
     fn on_written(&mut self, cx: &mut Cx<'_>, batch: Batch, mut next: Offsets) {
         for (table, column) in batch.rounded.difference(&self.rounded) {
-            let event = Event::warn("a column stores fewer fractional seconds than its values have");
+            let event = Event::warn("a column has rounded or shortened a value");
             cx.observe(event.with("table", table.to_string()).with("column", column.clone()));
         }
         self.rounded.extend(batch.rounded);
@@ -231,7 +243,7 @@ impl Writer {
         // PostgreSQL's upsert fails for two keys that are equal for it but not as parameters.
         let is_of_data = error.kind == SqlErrorKind::Data || error.state == "21000";
         if let Step::Write(batch, _) = step
-            && is_of_data
+            && (is_of_data || (error.kind == SqlErrorKind::RowCount && error.statement.is_some()))
             && batch.is_own(error)
         {
             if self.queue.on_refused(batch.count) {
@@ -302,6 +314,19 @@ impl Machine for Writer {
             self.on_reply(cx, step, reply)?;
         }
         self.advance(cx)
+    }
+
+    fn metrics(&self, into: &mut Metrics) {
+        for (reason, count) in [("missing_row", self.missed_count), ("outdated", self.queue.skipped_count)] {
+            let task = self.id.task.to_string();
+            let labels = [("connector", &*self.id.connector), ("task", &task), ("reason", reason)];
+            into.counter(
+                "klamm_connect_sink_skipped_records_total",
+                "Records that were not written",
+                &labels,
+                count,
+            );
+        }
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {

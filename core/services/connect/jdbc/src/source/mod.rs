@@ -58,6 +58,12 @@ impl ConnectorClass for Class {
         Options::read(self.vendor, config, access).err().filter(|_| is_valid).into_iter().collect()
     }
 
+    fn warnings(&self, config: &Config) -> Vec<ConfigError> {
+        Options::read(self.vendor, config, &Access::default())
+            .map(|it| it.connection.warnings())
+            .unwrap_or_default()
+    }
+
     fn probe(&self, config: &Config, access: &Access) -> Option<Box<dyn Probe>> {
         let options = Options::read(self.vendor, config, access).ok()?;
         let dialect = options.connection.dialect();

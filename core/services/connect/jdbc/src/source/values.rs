@@ -5,7 +5,7 @@ use std::str::FromStr as _;
 
 use bytes::Bytes;
 use klamm_connect_api::{Data, Field, Kind, Schema, Value};
-use klamm_connect_database::{Column, Dialect, Row};
+use klamm_connect_database::{Column, Dialect, Row, ZeroDates};
 use klamm_schema::BigDecimal;
 use klamm_wire::Str;
 
@@ -31,9 +31,12 @@ pub(super) fn schema(
     let required: BTreeSet<_> =
         table.columns.iter().filter(|it| !it.is_nullable).map(|it| &it.name).collect();
     let field = |column: &Column| {
+        let kind = kind(options, column);
+        let may_be_zero = options.connection.target.zero_dates == ZeroDates::Null
+            && matches!(kind, Kind::Date | Kind::Timestamp);
         Field::new(
             column.name.clone(),
-            Schema::new(kind(options, column)).with_optional(!required.contains(&column.name)),
+            Schema::new(kind).with_optional(may_be_zero || !required.contains(&column.name)),
         )
     };
     Ok(Schema::new(Kind::Struct(columns.iter().map(field).collect())).with_name(name))
@@ -79,11 +82,11 @@ fn kind(options: &Options, column: &Column) -> Kind {
         ("smallint" | "mediumint" | "int4", _) | ("int", false) => Kind::Int32,
         ("int" | "bigint" | "int8" | "oid", _) => Kind::Int64,
         ("float" | "float4", _) => Kind::Float32,
-        ("double" | "float8", _) => Kind::Float64,
+        ("double" | "float8" | "money", _) => Kind::Float64,
         ("numeric", _) => numeric(options.numeric_mapping, column),
         ("decimal", _) => Kind::Decimal { precision: column.precision, scale: column.scale },
         ("date" | "year", _) => Kind::Date,
-        ("time", _) => Kind::Time,
+        ("time" | "timetz", _) => Kind::Time,
         ("timestamp" | "timestamptz" | "datetime", _) => Kind::Timestamp,
         ("bytea" | "blob", _) => Kind::Bytes,
         ("bit" | "geometry", _) if is_mysql => Kind::Bytes,
@@ -115,6 +118,12 @@ fn value(connection: &Connection, column: &Column, kind: &Kind, bytes: &[u8]) ->
         _ => {}
     }
     let text = std::str::from_utf8(bytes).ok()?;
+    let is_zero = matches!(kind, Kind::Date | Kind::Timestamp) && text.starts_with("0000-00-00");
+    let text = match connection.target.zero_dates {
+        ZeroDates::Null if is_zero => return Some(Value::Null),
+        ZeroDates::Round if is_zero => "0001-01-01",
+        _ => text,
+    };
     let days = |text: &str| i32::try_from(time::parse_timestamp(text)? / DAY_NANOS).ok();
     Some(match kind {
         Kind::Boolean => Value::Boolean(text == "t"),
@@ -123,6 +132,7 @@ fn value(connection: &Connection, column: &Column, kind: &Kind, bytes: &[u8]) ->
         Kind::Int32 => Value::Int32(text.parse().ok()?),
         Kind::Int64 => Value::Int64(text.parse().ok()?),
         Kind::Float32 => Value::Float32(text.parse().ok()?),
+        Kind::Float64 if *column.type_name == *"money" => Value::Float64(money(text)?),
         Kind::Float64 => Value::Float64(text.parse().ok()?),
         Kind::Decimal { scale, .. } => {
             let number = BigDecimal::from_str(text).ok()?;
@@ -132,12 +142,26 @@ fn value(connection: &Connection, column: &Column, kind: &Kind, bytes: &[u8]) ->
         }
         Kind::Date if *column.type_name == *"year" => Value::Date(days(&format!("{text}-01-01"))?),
         Kind::Date => Value::Date(days(text)?),
+        Kind::Time if *column.type_name == *"timetz" => Value::Time(
+            (time::parse_instant(&format!("1970-01-01T{text}"))?.rem_euclid(DAY_NANOS) / MILLI_NANOS)
+                .try_into()
+                .ok()?,
+        ),
         Kind::Time => Value::Time((time::parse_time(text)? / MILLI_NANOS).try_into().ok()?),
         Kind::Timestamp => {
             Value::Timestamp(instant(connection, column, text)?.div_euclid(MILLI_NANOS).try_into().ok()?)
         }
         _ => text.into(),
     })
+}
+
+/// An amount in the server's locale, such as `-$1,234.50` or `1.234,50 €`. A comma before three digits separates thousands.
+fn money(text: &str) -> Option<f64> {
+    let amount = text.trim_matches(|letter: char| !letter.is_ascii_digit());
+    let point = amount.rfind(['.', ',']).filter(|at| amount.len() - at != 4 || amount.find('.') == Some(*at));
+    let digits: String = amount.chars().filter(char::is_ascii_digit).collect();
+    let sign = if text.contains(['-', '(']) { "-" } else { "" };
+    format!("{sign}{digits}e-{}", point.map_or(0, |at| amount.len() - at - 1)).parse().ok()
 }
 
 fn unhex(digits: &[u8]) -> Option<Bytes> {

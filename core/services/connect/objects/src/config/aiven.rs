@@ -152,16 +152,16 @@ pub(super) fn parse(
         store,
         template,
         clock: if settings.is(TIME_SOURCE, "event") { Clock::Record } else { Clock::Wall },
-        output: output(settings)?,
+        output: output(config, settings)?,
         rotation,
         null_values: NullValues::Write,
         common: Common::new(settings, Backoff::new(first_ms, max_ms)),
     })
 }
 
-fn output(settings: &Settings) -> Result<Output, ConfigError> {
+fn output(config: &Config, settings: &Settings) -> Result<Output, ConfigError> {
     let (codec, _) = codec(settings, COMPRESSION);
-    let json = Syntax::Json(PlainJson::new(false));
+    let json = Syntax::Json(PlainJson::new(false).replaces_null(PlainJson::is_null_replaced(config)));
     let lines = Framing { prefix: "", separator: "\n".into(), suffix: "".into() };
     let format = match settings.text(TYPE).unwrap_or_default().to_ascii_lowercase().as_str() {
         "json" => {

@@ -207,7 +207,7 @@ fn output(config: &Config, settings: &Settings) -> Result<(Output, String), Conf
     let (format, extension) = match class(settings, FORMAT) {
         "JsonFormat" => {
             let writer = PlainJson::new(settings.is(DECIMAL_FORMAT, "NUMERIC"))
-                .replaces_null(settings.boolean(REPLACE_NULL));
+                .replaces_null(PlainJson::is_null_replaced(config));
             (
                 Format::Text(Syntax::Json(writer), Framing::terminated("\n".into())),
                 format!(".json{outer_extension}"),

@@ -34,6 +34,7 @@ pub(super) struct Batch {
     pub(super) next_offset: i64,
     /// The highest timestamp of the partition so far.
     pub(super) timestamp: Option<i64>,
+    pub(super) topic_id: Option<klamm_wire::Uuid>,
     pub(super) size: usize,
 }
 
@@ -134,7 +135,8 @@ impl Committer {
         let files = self.batches.iter().flat_map(|batch| &batch.files).cloned().collect();
         uploads.requests.encode(&self.name, Encoding { files, from_offset });
         let (next_offset, timestamp) = (last.next_offset, last.timestamp.max(timestamp));
-        self.step = Step::Encoding(Journal { next_offset, timestamp, objects: Objects::new() });
+        let topic_id = last.topic_id.map(|id| id.to_string());
+        self.step = Step::Encoding(Journal { next_offset, timestamp, topic_id, objects: Objects::new() });
     }
 
     /// `key` is that of the request.

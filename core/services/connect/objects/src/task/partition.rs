@@ -62,6 +62,7 @@ pub(super) struct Partition {
     next_offset: i64,
     /// The highest timestamp of those records.
     timestamp: Option<i64>,
+    topic_id: Option<klamm_wire::Uuid>,
 }
 
 impl Partition {
@@ -74,6 +75,7 @@ impl Partition {
             schema: None,
             next_offset: 0,
             timestamp: None,
+            topic_id: None,
         }
     }
 
@@ -107,6 +109,7 @@ impl Partition {
         consumed: SinkRecord,
     ) -> Result<Outcome, Error> {
         let is_known = self.is_known(&consumed, router.flaw)?;
+        self.topic_id = consumed.topic_id.or(self.topic_id);
         let (offset, timestamp) = (consumed.offset, consumed.record.timestamp);
         let outcome = self.route(router, now, consumed, is_known).unwrap_or_else(Outcome::Rejected);
         self.next_offset = self.next_offset.max(offset + 1);
@@ -128,6 +131,7 @@ impl Partition {
                 files,
                 next_offset: self.next_offset,
                 timestamp: self.timestamp,
+                topic_id: self.topic_id,
                 size,
             });
         }
@@ -139,9 +143,16 @@ impl Partition {
         let SinkRecord { topic, partition, offset, record, .. } = consumed;
         let next_offset = self.next_offset.max(journal.next_offset);
         let is_known = *offset < next_offset && !Flaw::JournalOffsetIgnored.is_on(flaw);
-        if is_known && record.timestamp > self.timestamp.max(journal.timestamp) {
+        let has_other_id = |id: klamm_wire::Uuid| {
+            self.topic_id.is_some_and(|own| own != id)
+                || journal.topic_id.as_ref().is_some_and(|stored| *stored != id.to_string())
+        };
+        if is_known
+            && (record.timestamp > self.timestamp.max(journal.timestamp)
+                || consumed.topic_id.is_some_and(has_other_id))
+        {
             return Err(Error::new(format!(
-                "The record at offset {offset} of {topic}-{partition} is newer than all records that were written up to offset \
+                "The record at offset {offset} of {topic}-{partition} is not one of the records that were written up to offset \
                  {next_offset}, so the topic was probably created again. Write to another directory, or move the topic's \
                  objects and delete the directory of its journal {}",
                 self.committer.key()

@@ -95,7 +95,7 @@ fn definition(on_null: &'static [&'static str]) -> ConfigDef {
         ),
         choice(
             "write.method",
-            &["insert", "upsert"],
+            &["insert", "upsert", "index"],
             "Whether a record replaces its document, or is merged into it.",
         ),
         choice("index.write.method", &["insert", "upsert"], "Aiven's name for write.method."),

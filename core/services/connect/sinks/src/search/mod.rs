@@ -26,6 +26,15 @@ use document::{Document, Encoder};
 const INDEXES_MAX: usize = 10_000;
 const BULK: &str = "/_bulk?filter_path=items.*.status,items.*.error.type,items.*.error.reason";
 
+/// The errors that a document causes. Others with the status 400, such as that of a closed index, would befall every record.
+const DOCUMENT_ERRORS: [&str; 5] = [
+    "action_request_validation_exception",
+    "document_parsing_exception",
+    "illegal_argument_exception",
+    "mapper_parsing_exception",
+    "strict_dynamic_mapping_exception",
+];
+
 pub(crate) fn classes() -> Vec<Arc<dyn ConnectorClass>> {
     vec![
         class("io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", &config::CONFLUENT),
@@ -191,16 +200,26 @@ impl Search {
             reason.unwrap_or_default()
         );
         Ok(match item.status {
-            409 if self.on_conflict == OnConflict::Ignore && document.is_versioned => Verdict::Done,
+            409 if self.on_conflict == OnConflict::Ignore && document.is_versioned => {
+                Verdict::Outdated(message)
+            }
             409 if document.is_versioned => {
                 Verdict::skipped_if(self.on_conflict == OnConflict::Skip, Error::data(message))
             }
             409 | 429 | 503 => Verdict::Again(message),
-            400 => Verdict::skipped_if(self.skips_malformed, Error::data(message)),
+            400 if DOCUMENT_ERRORS.contains(&&*kind) => {
+                Verdict::skipped_if(self.skips_malformed, Error::data(message))
+            }
             500.. => return Err(Trouble::Failed(message, None)),
             _ => return Err(Trouble::Fatal(message)),
         })
     }
+}
+
+/// Whether one of its actions has made the server refuse a whole request.
+fn is_invalid_action(body: &[u8]) -> bool {
+    let response: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    response["error"]["type"] == "action_request_validation_exception"
 }
 
 fn has_mapping(body: &[u8]) -> bool {
@@ -249,7 +268,8 @@ impl Destination for Search {
                 Ok(Vec::new())
             }
             (200..300, None) => self.verdicts(documents, &response),
-            (400 | 413, None) => {
+            (413, None) => Err(Trouble::TooLarge(described())),
+            (400, None) if is_invalid_action(&response.body) => {
                 Err(Trouble::Refused(Verdict::skipped_if(self.skips_malformed, Error::data(described()))))
             }
             _ => Err(Trouble::Fatal(described())),

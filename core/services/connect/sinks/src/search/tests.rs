@@ -48,7 +48,7 @@ fn a_later_change_of_a_postponed_document_is_sent_again() {
         ["a", "b", "a", "c"].map(|key| search.encode(&record(0, key.into(), "{}".into())).unwrap().0);
     let item = |status: u16| match status {
         200 => json!({"update": {"status": 200}}),
-        _ => json!({"update": {"status": status, "error": {"type": "some_exception"}}}),
+        _ => json!({"update": {"status": status, "error": {"type": "mapper_parsing_exception"}}}),
     };
     let response = json!({"items": ([429, 200, 200, 400].map(item))}).to_string();
     let verdicts = search.response(&documents, http(200, &response)).unwrap();
@@ -56,6 +56,27 @@ fn a_later_change_of_a_postponed_document_is_sent_again() {
         verdicts[..],
         [Verdict::Again(_), Verdict::Done, Verdict::Again(_), Verdict::Rejected(_)]
     ));
+}
+
+#[test]
+fn only_an_error_of_the_document_skips_it() {
+    let mut search = open(&[("behavior.on.malformed.documents", "warn")]).unwrap();
+    let documents = [search.encode(&record(0, "a".into(), "{}".into())).unwrap().0];
+    let item = |status: u16, kind| json!({"items": [{"index": {"status": status, "error": {"type": kind}}}]});
+    let mut outcome =
+        |status, body: serde_json::Value| search.response(&documents, http(status, &body.to_string()));
+
+    assert!(matches!(
+        outcome(200, item(400, "document_parsing_exception")).unwrap()[..],
+        [Verdict::Skipped(_)]
+    ));
+    assert!(matches!(
+        outcome(200, item(409, "version_conflict_engine_exception")).unwrap()[..],
+        [Verdict::Outdated(_)]
+    ));
+    assert!(matches!(outcome(200, item(400, "index_closed_exception")), Err(Trouble::Fatal(_))));
+    assert!(matches!(outcome(400, json!({})), Err(Trouble::Fatal(_))));
+    assert!(matches!(outcome(413, json!({})), Err(Trouble::TooLarge(_))));
 }
 
 #[test]

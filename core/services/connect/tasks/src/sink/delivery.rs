@@ -1,14 +1,14 @@
 //! From a consumed record to the task: converters, transforms, and what becomes of bad records.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Poll;
 
-use klamm_client::consumer::ConsumerRecord;
+use klamm_client::consumer::{Consumer, ConsumerRecord};
 use klamm_common::types::TopicPartition;
 use klamm_connect_api::{Cx, Error, Input, Record, SinkProgress, SinkRecord, SinkTask, Task};
 use klamm_connect_transforms::{Chain, Converters, Failure, record_bytes};
 use klamm_service::{Metrics, Timestamp, earliest};
-use klamm_wire::Str;
+use klamm_wire::{Str, Uuid};
 
 use super::dead_letters::DeadLetters;
 use super::describe;
@@ -32,6 +32,7 @@ pub(super) struct Delivery {
     inbox: VecDeque<ConsumerRecord>,
     /// The first of them waits for a converter or a retry.
     is_waiting: bool,
+    topic_ids: BTreeMap<Str, Uuid>,
     used: TopicUse,
     budget: Budget,
 
@@ -57,6 +58,7 @@ impl Delivery {
             dead_letters,
             inbox: VecDeque::new(),
             is_waiting: false,
+            topic_ids: BTreeMap::new(),
             used: TopicUse::default(),
             budget: settings.budget,
 
@@ -111,6 +113,22 @@ impl Delivery {
         }
         self.read_count += records.len() as u64;
         self.inbox.extend(records);
+    }
+
+    pub(super) fn note_topic_ids(&mut self, consumer: &Consumer, records: &[ConsumerRecord]) {
+        if self.inbox.is_empty() {
+            self.topic_ids.clear();
+        }
+        for same_topic in records.chunk_by(|one, next| one.partition.topic == next.partition.topic) {
+            let name = &same_topic[0].partition.topic;
+            let id = consumer
+                .metadata()
+                .topics
+                .get(name)
+                .map(|topic| topic.topic_id)
+                .filter(|id| *id != Uuid::default());
+            self.topic_ids.extend(id.map(|id| (name.clone(), id)));
+        }
     }
 
     /// Drops the records of these partitions that are not processed.
@@ -201,9 +219,12 @@ impl Delivery {
                     let (TopicPartition { topic, partition }, offset) =
                         (&consumed.partition, consumed.offset);
                     bytes += record.as_ref().map_or(0, record_bytes);
-                    record
-                        .map(|record| into.push(SinkRecord::new(record, topic.clone(), *partition, offset)))
-                        .is_some()
+                    let deliver = |record| {
+                        let mut record = SinkRecord::new(record, topic.clone(), *partition, offset);
+                        record.topic_id = self.topic_ids.get(topic).copied();
+                        into.push(record);
+                    };
+                    record.map(deliver).is_some()
                 }
                 Err(failure) if !self.errors.retries(cx.now.monotonic, cx.rng, &failure.error) => {
                     self.give_up(

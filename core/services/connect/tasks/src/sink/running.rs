@@ -211,6 +211,7 @@ impl Running {
         match outcome {
             ConsumerOutcome::Polled(records) => {
                 self.is_polling = false;
+                self.delivery.note_topic_ids(self.consumer.machine(), &records);
                 self.delivery.receive(cx.now.monotonic, outbox, records);
             }
             ConsumerOutcome::Assigned(partitions) => {

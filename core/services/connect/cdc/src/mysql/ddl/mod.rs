@@ -116,11 +116,12 @@ fn create(parser: &mut Parser<'_>) -> Parsed<Statement> {
     if !parser.eat_any(&["INDEX", "FULLTEXT INDEX", "SPATIAL INDEX"]) {
         return Ok(Statement::Other);
     }
+    let name = parser.name()?;
     while parser.peek().is_some() && !parser.eat("ON") {
         parser.skip();
     }
     let id = parser.table_name()?;
-    let key = if is_unique { table::key(parser, KeyKind::Unique) } else { Ok(None) };
+    let key = table::key(parser, if is_unique { KeyKind::Unique } else { KeyKind::Plain }, Some(name));
     Ok(Statement::AlterTable(id, key.map(Vec::from_iter)))
 }
 

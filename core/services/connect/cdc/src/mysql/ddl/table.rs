@@ -25,8 +25,10 @@ pub(in crate::mysql) enum Alteration {
     DropColumn(Str),
     RenameColumn(Str, Str),
     SetDefault(Str, Option<Literal>),
-    AddKey(KeyKind, Vec<Str>),
-    DropPrimaryKey,
+    /// With the name of the index, if the statement has one.
+    AddKey(KeyKind, Option<Str>, Vec<Str>),
+    DropIndex(Str),
+    RenameIndex(Str, Str),
     /// The character set of the columns that are defined from now on.
     DefaultCharset(Str),
     /// The character set of all columns.
@@ -46,6 +48,7 @@ pub(in crate::mysql) enum KeyKind {
     Unique,
     /// The attribute `UNIQUE` of a column.
     UniqueColumn,
+    Plain,
 }
 
 /// What follows the opening parenthesis of `CREATE TABLE`.
@@ -79,8 +82,10 @@ pub(super) fn alterations(parser: &mut Parser<'_>) -> Parsed<Vec<Alteration>> {
     Ok(all)
 }
 
-/// The columns of a key, unless it has an expression.
-pub(super) fn key(parser: &mut Parser<'_>, kind: KeyKind) -> Parsed<Option<Alteration>> {
+/// The columns of a key, unless it has an expression. `name` applies unless another precedes the columns.
+pub(super) fn key(parser: &mut Parser<'_>, kind: KeyKind, name: Option<Str>) -> Parsed<Option<Alteration>> {
+    parser.eat_any(&["KEY", "INDEX"]);
+    let name = if parser.is_at_symbol('(') || parser.is_at("USING") { name } else { Some(parser.name()?) };
     while !parser.is_at_item_end() && !parser.is_at_symbol('(') {
         parser.skip();
     }
@@ -89,11 +94,11 @@ pub(super) fn key(parser: &mut Parser<'_>, kind: KeyKind) -> Parsed<Option<Alter
         parser.skip_item();
         Ok(name)
     })?;
-    Ok(parts.into_iter().collect::<Option<_>>().map(|names| Alteration::AddKey(kind, names)))
+    Ok(parts.into_iter().collect::<Option<_>>().map(|names| Alteration::AddKey(kind, name, names)))
 }
 
 pub(super) fn drop_index(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
-    Ok(parser.name()?.eq_ignore_ascii_case("PRIMARY").then_some(Alteration::DropPrimaryKey))
+    parser.name().map(Alteration::DropIndex).map(Some)
 }
 
 fn element(parser: &mut Parser<'_>, into: &mut Vec<Alteration>) -> Parsed<()> {
@@ -101,13 +106,14 @@ fn element(parser: &mut Parser<'_>, into: &mut Vec<Alteration>) -> Parsed<()> {
         let name = parser.name()?;
         return define(parser, None, name, into);
     }
-    if parser.eat("CONSTRAINT") && !parser.is_at_any(CONSTRAINTS) {
-        parser.skip();
-    }
+    let name =
+        (parser.eat("CONSTRAINT") && !parser.is_at_any(CONSTRAINTS)).then(|| parser.name()).transpose()?;
     if parser.eat("PRIMARY") {
-        into.extend(key(parser, KeyKind::Primary)?);
+        into.extend(key(parser, KeyKind::Primary, None)?);
     } else if parser.eat("UNIQUE") {
-        into.extend(key(parser, KeyKind::Unique)?);
+        into.extend(key(parser, KeyKind::Unique, name)?);
+    } else if parser.eat_any(&["INDEX", "KEY", "FULLTEXT", "SPATIAL"]) {
+        into.extend(key(parser, KeyKind::Plain, None)?);
     }
     parser.skip_item();
     Ok(())
@@ -120,7 +126,7 @@ fn define(parser: &mut Parser<'_>, old: Option<Str>, name: Str, into: &mut Vec<A
         false => parser.eat("FIRST").then_some(Place::First),
     };
     into.push(Alteration::Define { old, column: Box::new(column), place });
-    into.extend(key.map(|kind| Alteration::AddKey(kind, vec![name])));
+    into.extend(key.map(|kind| Alteration::AddKey(kind, None, vec![name])));
     Ok(())
 }
 
@@ -159,8 +165,8 @@ fn clause(parser: &mut Parser<'_>, into: &mut Vec<Alteration>) -> Parsed<()> {
 
 fn drop_clause(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
     if parser.eat("PRIMARY KEY") {
-        Ok(Some(Alteration::DropPrimaryKey))
-    } else if parser.eat_any(&["INDEX", "KEY"]) {
+        Ok(Some(Alteration::DropIndex("PRIMARY".into())))
+    } else if parser.eat_any(&["INDEX", "KEY", "CONSTRAINT"]) {
         drop_index(parser)
     } else if parser.is_at_any(CONSTRAINTS) {
         parser.skip_item();
@@ -185,9 +191,10 @@ fn alter_clause(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
 }
 
 fn rename_clause(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
-    if parser.is_at_any(CONSTRAINTS) {
-        parser.skip_item();
-        Ok(None)
+    if parser.eat_any(&["INDEX", "KEY"]) {
+        let old = parser.name()?;
+        parser.eat("TO");
+        Ok(Some(Alteration::RenameIndex(old, parser.name()?)))
     } else if parser.eat("COLUMN") {
         let old = parser.name()?;
         parser.eat("TO");

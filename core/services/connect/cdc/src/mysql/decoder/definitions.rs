@@ -77,7 +77,7 @@ impl Decoder {
         Ok(())
     }
 
-    fn on_write(&self, cx: &mut Cx<'_>, out: &Output, names: &[TableId]) -> Result<(), Error> {
+    fn on_write(&self, cx: &mut Cx<'_>, out: &mut Output, names: &[TableId]) -> Result<(), Error> {
         for id in names.iter().filter(|id| self.catalog.contains(id)) {
             if out.setup.captures(id)? {
                 let problem = format!(

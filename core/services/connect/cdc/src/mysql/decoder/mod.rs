@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use klamm_connect_api::{Cx, Error};
 use klamm_service::Event;
-use klamm_wire::Str;
+
 use mysql_common::binlog::consts::EventType;
 use mysql_common::binlog::events::{AnonymousGtidEvent, GtidEvent, QueryEvent, RotateEvent, TableMapEvent};
 
@@ -237,7 +237,7 @@ impl Decoder {
         }
     }
 
-    fn on_table_map(&mut self, cx: &mut Cx<'_>, out: &Output, event: &BinlogEvent) -> Result<(), Error> {
+    fn on_table_map(&mut self, cx: &mut Cx<'_>, out: &mut Output, event: &BinlogEvent) -> Result<(), Error> {
         let number = events::table_number(&event.body);
         if self.maps.get(&number).is_some_and(|(known, _)| **known == *event.body) {
             return Ok(());
@@ -256,7 +256,7 @@ impl Decoder {
     fn captured(
         &mut self,
         cx: &mut Cx<'_>,
-        out: &Output,
+        out: &mut Output,
         id: &TableId,
     ) -> Result<Option<Arc<Captured>>, Error> {
         if !self.tables.contains_key(id) && out.setup.captures(id)? {
@@ -276,17 +276,23 @@ impl Decoder {
             None if !event.rows.is_empty() => return Err(malformed("row")),
             _ => return Ok(()),
         };
-        mapped.check(event)?;
+        let Some(()) = out.emitter.failures.skip_change(mapped.check(event))? else { return Ok(()) };
         let delivered = if self.counted_events() == Some(self.offset.events) { self.offset.rows } else { 0 };
         let (table, kept, mut rest, mut row) = (mapped.table(), out.records.len(), event.rows, 0);
         while !rest.is_empty() {
+            let mut image = || mapped.row(&mut rest, &mut out.emitter.failures);
             let change = match event.operation {
-                Operation::Insert => Change::Create(mapped.row(&mut rest)?),
-                Operation::Update => Change::Update(Some(mapped.row(&mut rest)?), mapped.row(&mut rest)?),
-                Operation::Delete => Change::Delete(mapped.row(&mut rest)?),
+                Operation::Insert => image()?.map(Change::Create),
+                Operation::Update => {
+                    let (before, after) = (image()?, image()?);
+                    before.and_then(|before| Ok(Change::Update(Some(before), after?)))
+                }
+                Operation::Delete => image()?.map(Change::Delete),
             };
-            let source = out.source(&self.from, &table.id.namespace, Some(&table.id.name), row);
-            out.emitter.change(table, change, source, cx.now.wall_ms, &mut out.records);
+            if let Some(change) = out.emitter.failures.skip_change(change)? {
+                let source = out.source(&self.from, &table.id.namespace, Some(&table.id.name), row);
+                out.emitter.change(table, change, source, cx.now.wall_ms, &mut out.records);
+            }
             row += 1;
             if row <= delivered {
                 out.records.truncate(kept);
@@ -296,16 +302,18 @@ impl Decoder {
     }
 }
 
-fn unknown_definition(cx: &mut Cx<'_>, out: &Output, id: &TableId, reason: &str) -> Result<(), Error> {
+fn unknown_definition(cx: &mut Cx<'_>, out: &mut Output, id: &TableId, reason: &str) -> Result<(), Error> {
     let advice = "Delete the schema history topic and set snapshot.mode=recovery, or delete the offsets for a new snapshot";
     inconsistent(cx, out, &format!("The definition of table {id} is unknown: {reason}. {advice}"))
 }
 
 /// Applies `inconsistent.schema.handling.mode` to changes that cannot be delivered.
-fn inconsistent(cx: &mut Cx<'_>, out: &Output, problem: &str) -> Result<(), Error> {
+fn inconsistent(cx: &mut Cx<'_>, out: &mut Output, problem: &str) -> Result<(), Error> {
     let is_mode = |mode| out.setup.options.settings.is("inconsistent.schema.handling.mode", mode);
-    if is_mode("warn") {
-        cx.observe(Event::warn("skipping changes in the binlog").with("reason", Str::from(problem)));
+    if is_mode("fail") {
+        return Err(Error::new(problem));
     }
-    if is_mode("fail") { Err(Error::new(problem)) } else { Ok(()) }
+    out.emitter.failures.note_skipped(if is_mode("warn") { Event::warn } else { Event::info }, problem);
+    out.emitter.failures.log(cx);
+    Ok(())
 }

@@ -137,7 +137,8 @@ fn emit(
 ) -> Result<(), Error> {
     let (table, positions) = (&captured.table, captured.positions(&rows.columns)?);
     for row in rows.iter() {
-        let change = Change::Read(captured.snapshot_row(row, &positions)?);
+        let change = captured.snapshot_row(row, &positions, &mut out.emitter.failures).map(Change::Read);
+        let Some(change) = out.emitter.failures.skip_change(change)? else { continue };
         let source = out.source(from, &table.id.namespace, Some(&table.id.name), 0);
         out.emitter.change(table, change, source, cx.now.wall_ms, &mut out.records);
     }

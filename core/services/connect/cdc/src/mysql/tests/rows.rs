@@ -16,6 +16,10 @@ fn codec(kind: &str) -> Codec {
     Codec::new(&catalog.table(&catalog.id("", "t")).unwrap().columns[0], super::setup(&[]).modes)
 }
 
+fn of_text(codec: &Codec, text: &str) -> Result<Value, String> {
+    codec.convert(cells::Cell::of_text(&codec.column, text.as_bytes()))
+}
+
 #[test]
 fn the_binlog_and_a_query_give_the_same_value() {
     let cases: [(&str, &[u8], &str, Value); 8] = [
@@ -31,7 +35,7 @@ fn the_binlog_and_a_query_give_the_same_value() {
     for (kind, bytes, text, expected) in cases {
         let codec = codec(kind);
         assert_eq!(
-            [codec.of_binlog(bytes), codec.of_text(text.as_bytes())],
+            [codec.convert(codec.cell_of_binlog(bytes)), of_text(&codec, text)],
             [Ok(expected.clone()), Ok(expected)],
             "{kind}"
         );
@@ -49,7 +53,7 @@ fn current_timestamp_is_the_epoch_and_no_default_of_an_optional_timestamp() {
 #[test]
 fn a_value_that_does_not_fit_is_an_error() {
     for (kind, text) in [("BIGINT UNSIGNED", "9223372036854775808"), ("BOOL", "2"), ("DATE", "2023-02-30")] {
-        assert!(codec(kind).of_text(text.as_bytes()).is_err(), "{kind}");
+        assert!(of_text(&codec(kind), text).is_err(), "{kind}");
     }
 }
 
@@ -75,7 +79,7 @@ proptest! {
     ) {
         let (codec, mut rest) = (codec(kind), &bytes[..]);
         let layout = Layout::of(&codec.column, ColumnType::try_from(code).unwrap(), &metadata).unwrap();
-        let result = layout.take(&mut rest).map(|cell| codec.of_binlog(cell));
+        let result = layout.take(&mut rest).map(|cell| codec.convert(codec.cell_of_binlog(cell)));
         prop_assert!(!matches!(result, Some(Err(reason)) if !reason.starts_with("is ")));
     }
 }

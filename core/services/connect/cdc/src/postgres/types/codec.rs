@@ -5,18 +5,16 @@ use std::borrow::Cow;
 use bigdecimal::BigDecimal;
 use bytes::Bytes;
 use klamm_connect_api::Value;
+use klamm_connect_database::Placeholder;
 
 use super::literals::{self, Element, hex};
 use super::time::{self, Interval};
 use crate::debezium::types::{parse_decimal, point_value};
 use crate::debezium::{BinaryMode, DAY_MICROS, DecimalMode, Fraction, Temporal, iso_instant, iso_time};
-use crate::postgres::config::DEFAULT_PLACEHOLDER;
 
 /// The milliseconds and days that Debezium gives for `infinity` and `-infinity`.
 const INFINITE_TIMESTAMPS: [i64; 2] = [9_223_372_036_825_200_000, -9_223_372_036_832_400_000];
 const INFINITE_DATES: [i64; 2] = [2_146_033_979, -2_147_472_691];
-/// The name-based UUID of the default placeholder.
-const UNAVAILABLE_UUID: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 
 /// Converts the values of one column. An error completes a sentence about a value, without showing it.
 #[derive(Clone, Debug, PartialEq)]
@@ -137,21 +135,26 @@ impl Codec {
     }
 
     /// The value that stands for one in TOAST storage that an update has not changed.
-    pub(crate) fn unavailable(&self, placeholder: &Bytes) -> Result<Value, String> {
-        let text = || String::from_utf8_lossy(placeholder);
-        Ok(match self {
-            Self::Uuid if placeholder == DEFAULT_PLACEHOLDER => UNAVAILABLE_UUID.into(),
-            Self::Bytea(BinaryMode::Bytes) | Self::Unknown(BinaryMode::Bytes) | Self::Bits => {
-                Value::Bytes(placeholder.clone())
+    pub(crate) fn unavailable(&self, placeholder: &Placeholder) -> Result<Value, String> {
+        let text = || Cow::from(placeholder.text());
+        Ok(match (self, self.zero()) {
+            (Self::Uuid, _) => placeholder.uuid().into(),
+            (Self::Geometry | Self::Geography, _) => self.spatial(None, placeholder.bytes()),
+            (Self::HstoreJson | Self::HstoreMap, _) => self.hstore(vec![(text(), Some(text()))]),
+            (Self::Numeric(DecimalMode::Precise, None), _) => {
+                Value::Struct(vec![Value::Int32(0), Value::Bytes(placeholder.bytes())])
             }
-            Self::Text | Self::Uuid | Self::Bytea(_) | Self::Unknown(_) => (*text()).into(),
-            Self::Geometry | Self::Geography => self.spatial(None, placeholder.clone()),
-            Self::HstoreJson | Self::HstoreMap => self.hstore(vec![(text(), Some(text()))]),
-            Self::Vector(element) | Self::Array(element) if element.is_number() => {
-                let number = |byte: &u8| element.decode(&byte.cast_signed().to_string());
-                Value::Array(placeholder.iter().map(number).collect::<Result<_, _>>()?)
+            (Self::Array(element), _) if **element == Self::Boolean => {
+                Value::Array(placeholder.bits().collect())
             }
-            Self::Array(element) => Value::Array(vec![element.unavailable(placeholder)?]),
+            (Self::Vector(element) | Self::Array(element), _) => {
+                match placeholder.numbers().map(|it| element.of_number(it)).collect() {
+                    Some(numbers) => Value::Array(numbers),
+                    None => Value::Array(vec![element.unavailable(placeholder)?]),
+                }
+            }
+            (_, Value::Bytes(_)) => Value::Bytes(placeholder.bytes()),
+            (_, Value::String(_)) => placeholder.text().into(),
             _ => {
                 return Err("is in TOAST storage and missing from an update, and its type has no placeholder. Exclude the \
                             column, or set the table's REPLICA IDENTITY to FULL and take a new snapshot"
@@ -160,11 +163,21 @@ impl Codec {
         })
     }
 
-    fn is_number(&self) -> bool {
-        matches!(
-            self,
-            Self::Int16 | Self::Int32 | Self::Int64 | Self::Float32 | Self::Float64 | Self::Numeric(..)
-        )
+    /// `None` unless the values of this type are or contain numbers.
+    fn of_number(&self, number: i8) -> Option<Value> {
+        match (self, self.zero()) {
+            (Self::Int16 | Self::Float32 | Self::Float64 | Self::Numeric(..), _) => {
+                self.decode(&number.to_string()).ok()
+            }
+            (Self::Money(mode, _, scale), _) => mode.value(&number.to_string(), *scale).ok(),
+            (Self::Point, _) => Some(point_value(number.into(), 0.0, None)),
+            (_, Value::Int32(_)) => Some(Value::Int32(number.into())),
+            (_, Value::Int64(_)) => Some(Value::Int64(number.into())),
+            (_, Value::Date(_)) => Some(Value::Date(number.into())),
+            (_, Value::Time(_)) => Some(Value::Time(number.into())),
+            (_, Value::Timestamp(_)) => Some(Value::Timestamp(number.into())),
+            _ => None,
+        }
     }
 
     fn spatial(&self, srid: Option<i32>, ewkb: Bytes) -> Value {

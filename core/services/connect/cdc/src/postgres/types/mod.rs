@@ -12,5 +12,5 @@ mod tests;
 mod time;
 
 pub(super) use codec::Codec;
-pub(super) use literals::hex;
+
 pub(super) use resolver::Resolver;

@@ -38,6 +38,15 @@ impl PlainJson {
         Self(Writer { replaces_null, ..self.0 })
     }
 
+    /// Whether a sink writes a null as its default value: as its own key says, or else as that of its value converter does.
+    #[doc(hidden)]
+    pub fn is_null_replaced(config: &klamm_connect_api::Config) -> bool {
+        let given = ["replace.null.with.default", "value.converter.replace.null.with.default"]
+            .into_iter()
+            .find_map(|key| config.get(key));
+        given.is_none_or(|value| !value.trim().eq_ignore_ascii_case("false"))
+    }
+
     /// Appends one value, without a line break.
     ///
     /// # Errors

@@ -1,0 +1,104 @@
+//! What becomes of values and changes that cannot be converted. Each one that does not fail the task is logged and counted.
+
+use std::collections::BTreeSet;
+
+use klamm_connect_api::{Cx, Error, Settings};
+use klamm_service::{Event, Metrics};
+use klamm_wire::Str;
+
+pub(super) const CONVERTING: &str = "event.converting.failure.handling.mode";
+pub(super) const PROCESSING: &str = "event.processing.failure.handling.mode";
+
+/// The level of a failure that is tolerated. `None` is the mode `fail`.
+type Level = Option<fn(&'static str) -> Event>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Failures {
+    prefix: Str,
+    converting: Level,
+    processing: Level,
+    replaced_values: u64,
+    skipped_changes: u64,
+    /// The reasons of the omitted columns that have been logged.
+    omissions: BTreeSet<Str>,
+    unlogged: Vec<Event>,
+}
+
+impl Failures {
+    pub(super) fn new(prefix: Str, settings: &Settings) -> Self {
+        let level = |key| -> Level {
+            (!settings.is(key, "fail")).then_some(if settings.is(key, "warn") {
+                Event::warn
+            } else {
+                Event::info
+            })
+        };
+        let (replaced_values, skipped_changes, omissions, unlogged) = Default::default();
+        Self {
+            prefix,
+            converting: level(CONVERTING),
+            processing: level(PROCESSING),
+            replaced_values,
+            skipped_changes,
+            omissions,
+            unlogged,
+        }
+    }
+
+    /// Unless this fails, the caller uses another value.
+    pub(crate) fn replace_value(&mut self, error: Error) -> Result<(), Error> {
+        let Some(level) = self.converting else { return Err(error) };
+        self.replaced_values += 1;
+        self.unlogged.push(level("a captured value is replaced").with("reason", error.message));
+        Ok(())
+    }
+
+    /// `None` if the change is skipped.
+    pub(crate) fn skip_change<T>(&mut self, result: Result<T, Error>) -> Result<Option<T>, Error> {
+        match (result, self.processing) {
+            (Ok(change), _) => Ok(Some(change)),
+            (Err(mut error), None) => {
+                error.message += &format!(". To skip such changes, set {PROCESSING}=warn");
+                Err(error)
+            }
+            (Err(error), Some(level)) => {
+                self.note_skipped(level, &error.message);
+                Ok(None)
+            }
+        }
+    }
+
+    /// For changes that another key allows to skip.
+    pub(crate) fn note_skipped(&mut self, level: fn(&'static str) -> Event, reason: &str) {
+        self.skipped_changes += 1;
+        self.unlogged.push(level("a captured change is skipped").with("reason", Str::from(reason)));
+    }
+
+    /// A row lacks a column whose type is not supported. Each column is logged once.
+    pub(super) fn note_omitted(&mut self, reason: &Str) {
+        self.replaced_values += 1;
+        if self.omissions.insert(reason.clone()) {
+            self.unlogged.push(Event::warn("a captured column is omitted").with("reason", reason.clone()));
+        }
+    }
+
+    pub(crate) fn log(&mut self, cx: &mut Cx<'_>) {
+        self.unlogged.drain(..).for_each(|event| cx.observe(event.with("prefix", self.prefix.clone())));
+    }
+
+    pub(crate) fn metrics(&self, connector: &str, into: &mut Metrics) {
+        let labels = [("connector", connector)];
+        into.counter(
+            "klamm_connect_capture_replaced_values_total",
+            "Values that could not be converted",
+            &labels,
+            self.replaced_values,
+        );
+        into.counter(
+            "klamm_connect_capture_skipped_changes_total",
+            "Changes that could not be delivered",
+            &labels,
+            self.skipped_changes,
+        );
+    }
+}

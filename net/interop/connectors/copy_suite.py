@@ -1,0 +1,185 @@
+"""Generated tables go through capture, a converter and the JDBC sink, and must arrive unchanged. KLAMM_COPY_SEED chooses other tables."""
+
+import contextlib
+import functools
+import json
+import os
+
+import generated_tables
+import mysql_types
+import postgres_types
+from capturing import converters, events, failure
+from connectors import owners, properties, put, until
+from servers import HOST, Mysql, Postgres, free_port
+from support import Platform, Server, klamm, request, write
+
+from check import check, equal, main, true
+
+SEED = os.environ.get("KLAMM_COPY_SEED", "1")
+REGISTERED = {"avro": "io.confluent.connect.avro.AvroConverter", "protobuf": "io.confluent.connect.protobuf.ProtobufConverter",
+              "jsonschema": "io.confluent.connect.json.JsonSchemaConverter"}
+mysql = functools.cache(Mysql)
+
+
+@functools.cache
+def platform():
+    return Platform("registry", arguments=["--config", write("broker.properties", {"group.initial.rebalance.delay.ms": 0})])
+
+
+@functools.cache
+def postgres():
+    server = Postgres({"max_replication_slots": 20})
+    server.sql(postgres_types.EXTENSIONS)
+    return server
+
+
+@functools.cache
+def worker():
+    settings = {**properties(platform().bootstrap, "copy"), "offset.flush.interval.ms": 200, "offset.storage.partitions": 1,
+                "status.storage.partitions": 1}
+    return Server("connect", "serve", "--config", write("worker.properties", settings))
+
+
+def converter(name):
+    if name == "json":
+        return converters(schemas=True)
+    settings = {"": REGISTERED[name], ".schema.registry.url": platform().urls["registry"]}
+    settings |= {".optional.for.nullables": "true"} if name == "protobuf" else {}
+    return {f"{part}.converter{key}": value for part in ("key", "value") for key, value in settings.items()}
+
+
+def inside(server, schema, statements):
+    choice = f"SET search_path = {schema}, public" if isinstance(server, Postgres) else f"USE {schema}"
+    return server.sql(f"{choice}; {statements}")
+
+
+def create(server, name, statements):
+    for schema in (name, f"{name}_copy"):
+        server.sql(f"CREATE SCHEMA {schema}")
+        inside(server, schema, statements)
+
+
+@contextlib.contextmanager
+def pipeline(server, name, tables, keys, sink_keys=None):
+    """Copies the schema `name` to NAME_copy. Both connectors get `keys`."""
+    if isinstance(server, Postgres):
+        source = {**postgres_types.capture(server, name), "schema.include.list": name}
+    else:
+        source = {**mysql_types.capture(server, platform().bootstrap, name, 100), "database.include.list": name, "include.schema.changes": "false"}
+    topics = [f"{name}.{name}.{table}" for table in tables]
+    for topic in topics:
+        klamm("topic", "create", "-b", platform().bootstrap, topic)
+    sink = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "topics": ",".join(topics), "connection.url": server.url,
+            "connection.username": server.user, "connection.password": server.password, "insert.mode": "upsert", "delete.enabled": "true",
+            "primary.key.mode": "record_key", "schema.evolution": "basic", "collection.name.format": name + "_copy.${source.table}",
+            "klamm.exact.values": "true"}
+    try:
+        put(worker().url, name, {**source, **keys, "event.converting.failure.handling.mode": "fail"})
+        put(worker().url, f"{name}_copy", {**sink, **keys, **(sink_keys or {})})
+        yield
+    finally:
+        for connector in (name, f"{name}_copy"):
+            request("DELETE", f"{worker().url}/connectors/{connector}")
+
+
+def await_copy(server, name, tables):
+    query = "".join(f"SELECT id, n FROM {table} ORDER BY id;" for table in tables)
+    until(lambda: all([owners(worker().url, name), owners(worker().url, f"{name}_copy")])
+          and inside(server, name, query) == inside(server, f"{name}_copy", query), "the copy has each row", pause=0.3)
+
+
+def differences(server, name, table):
+    def shown(column, kind):
+        if not isinstance(server, Postgres):
+            return f"HEX(CAST({column} AS BINARY))"
+        return f"to_json({f'justify_hours({column})' if kind.name == 'interval' else column}::text)"
+
+    query = f"SELECT {', '.join(shown(*it) for it in table.columns.items())} FROM {table.name} ORDER BY id"
+    for row, copy in zip(inside(server, name, query), inside(server, f"{name}_copy", query), strict=True):
+        for kind, one, other in zip(table.columns.values(), row, copy, strict=True):
+            if one != other:
+                yield f"{kind.name}: {one[:60]} became {other[:60]}"
+
+
+def copies(server, name, types, keys, has_old_rows=True):
+    tables = generated_tables.tables(types, f"{name}-{SEED}")
+    names = [table.name for table in tables]
+    create(server, name, "".join(table.create() for table in tables))
+    if has_old_rows and isinstance(server, Postgres):
+        inside(server, name, "".join(f"ALTER TABLE {table} REPLICA IDENTITY FULL;" for table in names))
+    inside(server, name, "".join(table.fill() for table in tables))
+    with pipeline(server, name, names, keys):
+        for statements in ("", "".join(table.change(moves_keys=has_old_rows) for table in tables)):
+            inside(server, name, statements)
+            await_copy(server, name, names)
+            found = sorted({it for table in tables for it in differences(server, name, table)})
+            true(not found, "; ".join(found))
+    missing = inside(server, f"{name}_copy", "".join(f"SELECT id FROM {table} WHERE added IS NULL OR added <> id;" for table in names))
+    equal(missing, [], "the rows without the added column")
+    return f"{len(types)} columns"
+
+
+def of_each_converter(name):
+    @check(f"postgres-{name}{'-short' * (name == 'avro')}", limit=300)
+    def with_placeholders():
+        return copies(postgres(), f"p_{name}", generated_tables.of_postgres(), converter(name), has_old_rows=False)
+
+    @check(f"mysql-{name}", limit=300)
+    def with_mysql():
+        return copies(mysql(), f"m_{name}", generated_tables.of_mysql(), converter(name))
+
+
+for each in ("json", *REGISTERED):
+    of_each_converter(each)
+
+
+@check("postgres-changed-keys", limit=300)
+def changed_keys():
+    return copies(postgres(), "moved", generated_tables.of_postgres(), converter("json"))
+
+
+@check("postgres-other-modes", limit=300)
+def other_modes():
+    keys = {"decimal.handling.mode": "string", "time.precision.mode": "isostring", "hstore.handling.mode": "map",
+            "interval.handling.mode": "string", "unavailable.value.placeholder": "(the same as before)"}
+    return copies(postgres(), "modes", generated_tables.of_postgres(), {**converter("json"), **keys}, has_old_rows=False)
+
+
+@check("a-placeholder-is-never-stored-short", limit=180)
+def never_stored():
+    create(postgres(), "lost", "CREATE TABLE t (id int PRIMARY KEY, n int, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL")
+    postgres().sql("INSERT INTO lost.t VALUES (1, 0, repeat('x', 9000))")
+    with pipeline(postgres(), "lost", ["t"], converter("json")):
+        await_copy(postgres(), "lost", ["t"])
+        postgres().sql("UPDATE lost.t SET id = 2")
+        true("REPLICA IDENTITY" in failure(worker().url, "lost_copy"), "the trace names another cause")
+    equal(events(platform().bootstrap, "lost.lost.t")[-1]["value"]["payload"]["after"]["body"], "__debezium_unavailable_value", "the event")
+    equal(postgres().sql("SELECT id FROM lost_copy.t WHERE id = 2"), [], "the incomplete row")
+
+
+@check("the-sink-chooses-the-writable-host", limit=180)
+def hosts():
+    create(postgres(), "hosts", "CREATE TABLE t (id int PRIMARY KEY, n int)")
+    postgres().sql("INSERT INTO hosts.t VALUES (1, 0)")
+    with Postgres() as standby:
+        standby.sql("ALTER DATABASE test SET default_transaction_read_only = on")
+        url = postgres().url.replace("//", f"//{HOST}:{free_port()},{HOST}:{standby.port},")
+        with pipeline(postgres(), "hosts", ["t"], converter("json"), {"connection.url": url}):
+            await_copy(postgres(), "hosts", ["t"])
+
+
+@check("check-needs-no-worker-short")
+def check_files():
+    good = {"name": "a", "connector.class": postgres_types.CLASS, "database.hostname": HOST, "database.port": free_port(), "database.user": "u",
+            "database.password": "pw4711", "database.dbname": "d", "topic.prefix": "a", "max.queue.size": 5}
+    oracle = {**good, "connector.class": "io.debezium.connector.oracle.OracleConnector", "transforms": "t", "transforms.t.type": "my.Own"}
+    files = [write("good.properties", good), write("oracle.properties", oracle), write("broken.json", "{")]
+    true("max.queue.size tunes Debezium" in klamm("connect", "check", files[0]).stdout, "the warning is missing")
+    output = klamm("-o", "json", "connect", "check", *files, code=3).stdout
+    found = json.loads(output)["connectors"]
+    equal([it["runs"] for it in found], [True, False, False], "the verdicts")
+    true(all(text in str(found[1]["needs"]) for text in ("no such server", "my.Own")) and "pw4711" not in output, output)
+
+
+if __name__ == "__main__":
+    main("klamm connect", "")
