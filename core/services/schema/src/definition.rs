@@ -103,9 +103,9 @@ pub enum Validation {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Meaning {
-    /// With resolved names. Everything is sorted, except fields, symbols, branches and messages.
+    /// With resolved names. Everything is sorted, except fields, symbols, branches, messages and the keys of a JSON Schema.
     pub resolved: String,
-    /// The same with sorted Protobuf fields.
+    /// The same with sorted Protobuf fields and JSON Schema keys.
     pub normalized: String,
     /// The indexes of all Protobuf messages.
     pub indexes: String,
@@ -227,12 +227,13 @@ impl Definition {
     /// The identity of the schema in a registry.
     #[doc(hidden)]
     pub fn meaning(&self) -> Meaning {
-        let resolved = match self.parsed() {
-            Parsed::Avro(parsed) => parsed.meaning(),
+        let (resolved, normalized) = match self.parsed() {
+            Parsed::Avro(parsed) => (parsed.meaning(), None),
             Parsed::Protobuf(parsed) => return parsed.meaning(),
-            Parsed::Json(parsed) => parsed.normalized(),
+            // The order of properties is that of the fields in Connect and SQL.
+            Parsed::Json(parsed) => (parsed.text(), Some(parsed.normalized())),
         };
-        Meaning { normalized: resolved.clone(), resolved, ..Meaning::default() }
+        Meaning { normalized: normalized.unwrap_or_else(|| resolved.clone()), resolved, ..Meaning::default() }
     }
 
     /// The schema for a value of the registry's parameter `format`. `None` if that does not apply to the schema's language.

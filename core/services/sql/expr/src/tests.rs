@@ -137,7 +137,7 @@ fn inserted_values_widen_but_never_narrow_or_round() {
         ("1.0", "INT", None),
         ("'1'", "INT", None),
         ("1", "STRING", None),
-        ("STRUCT(c := 1)", "STRUCT<a INT>", None),
+        ("STRUCT(c := 1)", "STRUCT<a INT>", Some("Struct{}")),
         ("ARRAY[1 / 0]", "ARRAY<INT>", None),
     ] {
         let (expr, ty) = (parse_expression(sql).unwrap(), parse_type(ty).unwrap());

@@ -30,7 +30,7 @@ fn a_usable_schema_is_refused_only_by_a_strict_registry() {
             proto3("enum A { UNKNOWN = 0; } enum B { UNKNOWN = 0; } message M { A a = 1; B b = 2; }"),
             [0, 42201],
         ),
-        (proto3("message M { string _id = 1; string id = 2; }"), [0, 0]),
+        (proto3("message M { string _id = 1; string id = 2; }"), [0, 42201]),
         (proto3("import 'other.proto'; message M { Other a = 1; }"), [42201, 42201]),
         (json_schema(json!({"pattern": r"^[\w-.]+@"})), [0, 0]),
         (json_schema(json!({"pattern": "(?i)^[a-z]+$"})), [0, 0]),
