@@ -4,6 +4,7 @@ import contextlib
 import functools
 import json
 import os
+import re
 
 import generated_tables
 import mysql_types
@@ -18,6 +19,10 @@ from check import check, equal, main, true
 SEED = os.environ.get("KLAMM_COPY_SEED", "1")
 REGISTERED = {"avro": "io.confluent.connect.avro.AvroConverter", "protobuf": "io.confluent.connect.protobuf.ProtobufConverter",
               "jsonschema": "io.confluent.connect.json.JsonSchemaConverter"}
+#: JSON Schema has no NaN. Protobuf has no null array, and keeps no semantic type of a field, so times and numbers go as text,
+#: and bits have no byte order.
+UNSUPPORTED = {"jsonschema": "NaN", "protobuf": r"(?i)\[\]|^bit\(..\)"}
+AS_TEXT = {"decimal.handling.mode": "string", "time.precision.mode": "isostring", "interval.handling.mode": "string"}
 mysql = functools.cache(Mysql)
 
 
@@ -45,7 +50,10 @@ def converter(name):
         return converters(schemas=True)
     settings = {"": REGISTERED[name], ".schema.registry.url": platform().urls["registry"]}
     settings |= {".optional.for.nullables": "true"} if name == "protobuf" else {}
-    return {f"{part}.converter{key}": value for part in ("key", "value") for key, value in settings.items()}
+    # A new property is incompatible with an open JSON Schema.
+    request("PUT", f"{platform().urls['registry']}/config", {"compatibility": "NONE" if name == "jsonschema" else "BACKWARD"}, status=200)
+    keys = {f"{part}.converter{key}": value for part in ("key", "value") for key, value in settings.items()}
+    return keys | (AS_TEXT if name == "protobuf" else {})
 
 
 def inside(server, schema, statements):
@@ -120,13 +128,16 @@ def copies(server, name, types, keys, has_old_rows=True):
 
 
 def of_each_converter(name):
+    def supported(types):
+        return [it for it in types if name not in UNSUPPORTED or not re.search(UNSUPPORTED[name], f"{it.name} {it.values}")]
+
     @check(f"postgres-{name}{'-short' * (name == 'avro')}", limit=300)
     def with_placeholders():
-        return copies(postgres(), f"p_{name}", generated_tables.of_postgres(), converter(name), has_old_rows=False)
+        return copies(postgres(), f"p_{name}", supported(generated_tables.of_postgres()), converter(name), has_old_rows=False)
 
     @check(f"mysql-{name}", limit=300)
     def with_mysql():
-        return copies(mysql(), f"m_{name}", generated_tables.of_mysql(), converter(name))
+        return copies(mysql(), f"m_{name}", supported(generated_tables.of_mysql()), converter(name))
 
 
 for each in ("json", *REGISTERED):
@@ -140,8 +151,7 @@ def changed_keys():
 
 @check("postgres-other-modes", limit=300)
 def other_modes():
-    keys = {"decimal.handling.mode": "string", "time.precision.mode": "isostring", "hstore.handling.mode": "map",
-            "interval.handling.mode": "string", "unavailable.value.placeholder": "(the same as before)"}
+    keys = {**AS_TEXT, "hstore.handling.mode": "map", "unavailable.value.placeholder": "(the same as before)"}
     return copies(postgres(), "modes", generated_tables.of_postgres(), {**converter("json"), **keys}, has_old_rows=False)
 
 

@@ -24,8 +24,8 @@ class Type:
 
 def of_postgres() -> list[Type]:
     """All but `varbit`, whose events lack the length."""
-    # An event has an interval as microseconds, and a time with a zone in UTC.
-    exact = {"interval": ("3 days 04:05:06.5", "-00:00:01"), "timetz": ("12:34:56.5+00", "00:00:00+00")}
+    # An event has an interval as microseconds, a time with a zone in UTC, and a number without trailing zeros.
+    exact = {"interval": ("3 days 04:05:06.5", "-00:00:01"), "timetz": ("12:34:56.5+00", "00:00:00+00"), "numeric": ("12.34", "-1200")}
     scalars = [(name, *exact.get(name, values)) for name, *values in postgres_types.TYPES if not name.startswith("varbit")]
     types = [Type(name, [literal(value) for value in values]) for name, *values in [*scalars, *postgres_types.EDGES]]
     for name, one, other in scalars:

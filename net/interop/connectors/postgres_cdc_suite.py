@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import os
+import re
 import signal
 import subprocess
 
@@ -242,8 +243,8 @@ def failure_modes():
         await_streaming(name)
         server().sql(f"INSERT INTO {name}.items VALUES (3, 1, ARRAY[[1], [2]]), (4, 1, ARRAY[1])")
         equal([it["value"]["after"] for it in changes(name, len(expected))], sorted(expected, key=lambda it: it["id"]), "the rows")
-        line = f'klamm_connect_capture_{metric}_total{{connector="{name}"}} 2'
-        until(lambda: line in request("GET", f"{worker().url}/metrics").body.decode(), "both are counted")
+        line = f'klamm_connect_capture_{metric}_total{{connector="{name}".*}} 2$'
+        until(lambda: re.search(line, request("GET", f"{worker().url}/metrics").body.decode(), re.M), "both are counted")
         true(all(f"column {column} of table {name}.items" in worker().log() for column in ("price", "grid")), "one is not logged")
         request("DELETE", f"{worker().url}/connectors/{name}", status=204)
 

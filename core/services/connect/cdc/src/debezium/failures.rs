@@ -9,14 +9,11 @@ use klamm_wire::Str;
 pub(super) const CONVERTING: &str = "event.converting.failure.handling.mode";
 pub(super) const PROCESSING: &str = "event.processing.failure.handling.mode";
 
-/// The level of a failure that is tolerated. `None` is the mode `fail`.
-type Level = Option<fn(&'static str) -> Event>;
-
 #[derive(Clone, Debug)]
 pub(crate) struct Failures {
     prefix: Str,
-    converting: Level,
-    processing: Level,
+    replaces_values: bool,
+    skips_changes: bool,
     replaced_values: u64,
     skipped_changes: u64,
     /// The reasons of the omitted columns that have been logged.
@@ -26,18 +23,11 @@ pub(crate) struct Failures {
 
 impl Failures {
     pub(super) fn new(prefix: Str, settings: &Settings) -> Self {
-        let level = |key| -> Level {
-            (!settings.is(key, "fail")).then_some(if settings.is(key, "warn") {
-                Event::warn
-            } else {
-                Event::info
-            })
-        };
         let (replaced_values, skipped_changes, omissions, unlogged) = Default::default();
         Self {
             prefix,
-            converting: level(CONVERTING),
-            processing: level(PROCESSING),
+            replaces_values: !settings.is(CONVERTING, "fail"),
+            skips_changes: !settings.is(PROCESSING, "fail"),
             replaced_values,
             skipped_changes,
             omissions,
@@ -47,31 +37,33 @@ impl Failures {
 
     /// Unless this fails, the caller uses another value.
     pub(crate) fn replace_value(&mut self, error: Error) -> Result<(), Error> {
-        let Some(level) = self.converting else { return Err(error) };
+        if !self.replaces_values {
+            return Err(error);
+        }
         self.replaced_values += 1;
-        self.unlogged.push(level("a captured value is replaced").with("reason", error.message));
+        self.unlogged.push(Event::warn("a captured value is replaced").with("reason", error.message));
         Ok(())
     }
 
     /// `None` if the change is skipped.
     pub(crate) fn skip_change<T>(&mut self, result: Result<T, Error>) -> Result<Option<T>, Error> {
-        match (result, self.processing) {
+        match (result, self.skips_changes) {
             (Ok(change), _) => Ok(Some(change)),
-            (Err(mut error), None) => {
+            (Err(mut error), false) => {
                 error.message += &format!(". To skip such changes, set {PROCESSING}=warn");
                 Err(error)
             }
-            (Err(error), Some(level)) => {
-                self.note_skipped(level, &error.message);
+            (Err(error), true) => {
+                self.note_skipped(&error.message);
                 Ok(None)
             }
         }
     }
 
     /// For changes that another key allows to skip.
-    pub(crate) fn note_skipped(&mut self, level: fn(&'static str) -> Event, reason: &str) {
+    pub(crate) fn note_skipped(&mut self, reason: &str) {
         self.skipped_changes += 1;
-        self.unlogged.push(level("a captured change is skipped").with("reason", Str::from(reason)));
+        self.unlogged.push(Event::warn("a captured change is skipped").with("reason", Str::from(reason)));
     }
 
     /// A row lacks a column whose type is not supported. Each column is logged once.

@@ -50,7 +50,6 @@ pub(super) struct Settings {
     pub(super) autocreate: Autocreate,
     pub(super) status_interval_ms: i64,
     pub(super) confirms: bool,
-
     pub(super) message_prefixes: Filter,
     /// The schema of `source`.
     pub(super) source: Schema,
@@ -88,7 +87,6 @@ impl Settings {
             autocreate: autocreate.map_or(otherwise, |(_, mode)| mode),
             status_interval_ms: values.integer("status.update.interval.ms").unwrap_or_default(),
             confirms: values.boolean("flush.lsn.source") && !values.is("lsn.flush.mode", "manual"),
-
             message_prefixes: Filter::of(values, "message.prefix")?,
             source: source_schema(FLAVOR, own),
             options,

@@ -14,12 +14,12 @@ pub(super) fn settings(pairs: &[(&str, &str)]) -> Settings {
 #[test]
 fn a_key_that_would_be_ignored_is_refused_by_name() {
     let refused = [
-        ("plugin.name", "decoderbufs"),
+        ("plugin.name", "wal2json"),
         ("slot.name", "a; DROP"),
         ("publication.name", "a\0b"),
         ("database.sslfactory", "com.example.Factory"),
         ("driver.gssEncMode", "require"),
-        ("slot.drop.on.stop", "true"),
+        ("slot.stream.params", "a=b"),
         ("unavailable.value.placeholder", "hex:0"),
     ];
     for (key, value) in refused {

@@ -98,7 +98,15 @@ impl Encoder<'_> {
 
     fn temporal(&mut self, class: &Class, datum: Datum<'_>) -> Encoded {
         let is_postgres = self.dialect == Dialect::Postgres;
-        let moment = match (datum.semantic.moment(datum.value), datum.value) {
+        // Protobuf and JSON without a schema do not name the type of `2024-02-29Z`.
+        let unnamed_date = || {
+            datum
+                .value
+                .as_str()
+                .filter(|_| *class == Class::Date)
+                .and_then(|_| Semantic::IsoDate.moment(datum.value))
+        };
+        let moment = match (datum.semantic.moment(datum.value).or_else(unnamed_date), datum.value) {
             (Some(moment), _) => moment,
             (None, Value::String(text)) => match (class, time::parse_instant(text)) {
                 (Class::Time(_), _) if !is_postgres => return Ok(text.trim_end_matches('Z').into()),

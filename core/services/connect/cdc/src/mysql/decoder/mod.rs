@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use klamm_connect_api::{Cx, Error};
 use klamm_service::Event;
-
 use mysql_common::binlog::consts::EventType;
 use mysql_common::binlog::events::{AnonymousGtidEvent, GtidEvent, QueryEvent, RotateEvent, TableMapEvent};
 
@@ -309,11 +308,10 @@ fn unknown_definition(cx: &mut Cx<'_>, out: &mut Output, id: &TableId, reason: &
 
 /// Applies `inconsistent.schema.handling.mode` to changes that cannot be delivered.
 fn inconsistent(cx: &mut Cx<'_>, out: &mut Output, problem: &str) -> Result<(), Error> {
-    let is_mode = |mode| out.setup.options.settings.is("inconsistent.schema.handling.mode", mode);
-    if is_mode("fail") {
+    if out.setup.options.settings.is("inconsistent.schema.handling.mode", "fail") {
         return Err(Error::new(problem));
     }
-    out.emitter.failures.note_skipped(if is_mode("warn") { Event::warn } else { Event::info }, problem);
+    out.emitter.failures.note_skipped(problem);
     out.emitter.failures.log(cx);
     Ok(())
 }

@@ -12,5 +12,4 @@ mod tests;
 mod time;
 
 pub(super) use codec::Codec;
-
 pub(super) use resolver::Resolver;

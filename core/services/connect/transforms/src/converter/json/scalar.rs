@@ -58,8 +58,10 @@ fn integer(text: &str) -> Result<i64, Reason> {
     }
 }
 
+/// Unlike Jackson, this also reads the strings that the writer makes of values that are not finite.
 fn float<T: FromStr + Default>(text: &str) -> T {
-    text.parse().unwrap_or_default()
+    let is_special = matches!(text, "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"");
+    (if is_special { text.trim_matches('"') } else { text }).parse().unwrap_or_default()
 }
 
 fn string(text: &str) -> Result<Cow<'_, str>, Reason> {
