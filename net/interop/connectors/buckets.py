@@ -4,7 +4,9 @@ import hashlib
 import hmac
 import http.server
 import os
+import pickle
 import ssl
+import subprocess
 import threading
 import time
 import urllib.parse
@@ -14,7 +16,8 @@ from xml.etree import ElementTree
 from servers import HOST, S3, Certificates
 from support import Response, request
 
-from check import AT_EXIT
+from check import AT_EXIT, Skip, true
+from harness import install
 
 
 def quote(text: str, safe: str = "") -> str:
@@ -124,3 +127,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_: Any) -> None:
         pass
+
+
+def read_files(directory: str, extension: str, *readers: str) -> Any:
+    """The rows that each reader of `s3_readers.py` finds."""
+    try:
+        python = install.python("s3", "pyarrow", "duckdb", "pytz", "fastavro[codecs]")
+    except install.Missing as reason:
+        raise Skip(str(reason)) from reason
+    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "s3_readers.py")
+    done = subprocess.run([python, script, directory, extension, *readers], capture_output=True, check=False)
+    true(done.returncode == 0, f"{directory} cannot be read: {done.stderr[-500:].decode()}")
+    return pickle.loads(done.stdout)

@@ -1,18 +1,28 @@
-"""Generated tables go through capture, a converter and the JDBC sink, and must arrive unchanged. KLAMM_COPY_SEED chooses other tables."""
+"""Generated tables go through capture, a converter and the JDBC and S3 sinks, and must arrive unchanged.
 
+KLAMM_COPY_SEED chooses other tables.
+"""
+
+import base64
 import contextlib
+import decimal
 import functools
+import glob
 import json
 import os
+import pathlib
 import re
+import struct
 
+import capturing
 import generated_tables
 import mysql_types
 import postgres_types
+from buckets import read_files
 from capturing import converters, events, failure
 from connectors import owners, properties, put, until
 from servers import HOST, Mysql, Postgres, free_port
-from support import Platform, Server, klamm, request, write
+from support import WORK, Platform, Server, klamm, request, write
 
 from check import check, equal, main, true
 
@@ -153,6 +163,51 @@ def changed_keys():
 def other_modes():
     keys = {**AS_TEXT, "hstore.handling.mode": "map", "unavailable.value.placeholder": "(the same as before)"}
     return copies(postgres(), "modes", generated_tables.of_postgres(), {**converter("json"), **keys}, has_old_rows=False)
+
+
+def is_same(sent, found):
+    """Compares a value of a JSON event with what a reader has found in an object."""
+    if isinstance(found, dict):
+        # A reader of Parquet takes the columns of the first object, which lacks the added one.
+        return all(is_same(value, found[name]) for name, value in sent.items() if name != "added")
+    if isinstance(found, list):
+        return len(sent) == len(found) and all(map(is_same, sent, found))
+    if isinstance(found, decimal.Decimal):
+        return int.from_bytes(base64.b64decode(sent), "big", signed=True) == int(f"{found:f}".replace(".", ""))
+    if isinstance(found, float):
+        return repr(float(sent)) == repr(found) or struct.unpack("f", struct.pack("f", sent)) == (found,)
+    return sent == (base64.b64encode(found).decode() if isinstance(found, bytes) else found)
+
+
+def archived(name, topics, kind, count):
+    """The rows of each topic, after the S3 sink has written them in a format."""
+    def committed():
+        found = request("GET", f"{worker().url}/connectors/{name}/offsets").json()
+        return sum(entry["offset"]["kafka_offset"] for entry in found.get("offsets", []))
+
+    os.mkdir(f"{WORK}/{name}")
+    put(worker().url, name, {
+        "connector.class": "io.confluent.connect.s3.S3SinkConnector", "topics": ",".join(topics), "store.url": f"file://{WORK}",
+        "s3.bucket.name": name, "format.class": f"io.confluent.connect.s3.format.{kind}.{kind.title()}Format", "flush.size": 1000,
+        "klamm.rotate.idle.ms": 200, "behavior.on.null.values": "ignore", **converter("json")})
+    until(lambda: owners(worker().url, name) and committed() == count, f"{name} has written everything", pause=0.3)
+    request("DELETE", f"{worker().url}/connectors/{name}")
+    for directory in (f"{WORK}/{name}/topics/{topic}" for topic in topics):
+        if kind == "json":
+            yield [json.loads(line) for path in sorted(glob.glob(f"{directory}/*/*")) for line in pathlib.Path(path).read_bytes().splitlines()]
+        else:
+            yield from read_files(directory, kind, "fastavro" if kind == "avro" else "pyarrow").values()
+
+
+@check("objects-have-the-events-of-an-exact-copy", limit=600)
+def objects():
+    for server, name, types in ((postgres(), "p_s3", generated_tables.of_postgres()), (mysql(), "m_s3", generated_tables.of_mysql())):
+        copies(server, name, types, converter("json"))
+        sent = {topic: events(platform().bootstrap, topic) for topic in capturing.topics(platform().bootstrap, name)}
+        for kind in ("json", "avro", "parquet"):
+            for records, rows in zip(sent.values(), archived(f"{name}_{kind}", sent, kind, sum(map(len, sent.values()))), strict=True):
+                for event, row in zip((it["value"]["payload"] for it in records if it["value"]), rows, strict=True):
+                    true(is_same(event, row), f"{kind}: {str(event['after'])[:300]} became {str(row['after'])[:300]}")
 
 
 @check("a-placeholder-is-never-stored-short", limit=180)

@@ -7,19 +7,18 @@ import functools
 import gzip
 import json
 import os
-import pickle
 import re
 import signal
 import subprocess
 import urllib.parse
 
-from buckets import Bucket, Imitation
+from buckets import Bucket, Imitation, read_files
 from capturing import failure
 from connectors import JSON, owners, properties, put, tasks, until
 from servers import S3, Certificates, free_port
 from support import ROOT, WORK, Platform, Server, klamm, request, write
 
-from check import Skip, check, equal, main, true
+from check import check, equal, main, true
 from harness import install
 
 CONFLUENT = "io.confluent.connect.s3.S3SinkConnector"
@@ -107,15 +106,7 @@ def lines(objects):
 
 def read(name, extension, *readers):
     """The rows that each reader finds in the directory of a connector, which also has its journals."""
-    try:
-        python = install.python("s3", "pyarrow", "duckdb", "pytz", "fastavro[codecs]")
-    except install.Missing as reason:
-        raise Skip(str(reason)) from reason
-    directory = bucket().download(f"{name}/", os.path.join(WORK, "downloads")).rstrip("/")
-    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "s3_readers.py")
-    done = subprocess.run([python, script, directory, extension, *readers], capture_output=True, check=False)
-    true(done.returncode == 0, f"{name} cannot be read: {done.stderr[-500:].decode()}")
-    return pickle.loads(done.stdout)
+    return read_files(bucket().download(f"{name}/", os.path.join(WORK, "downloads")).rstrip("/"), extension, *readers)
 
 
 @check("both-classes-short")
@@ -350,6 +341,16 @@ def thousand_partitions():
     # The task's clients and the pages of the binary count too.
     true(growth < 2 * buffer_mib + 16, f"the worker has grown by {growth} MiB")
     return f"{count * size >> 20} MiB in {len(keys)} objects; the worker has grown by {growth} MiB with a buffer of {buffer_mib} MiB"
+
+
+@check("proxy")
+def proxy():
+    """The imitation stores an object under the whole URL, and nothing listens at that."""
+    server, url = Imitation(), f"http://127.0.0.1:{free_port()}"
+    produce("proxied", [{"n": 1}])
+    run(sink("proxied", **{"store.url": url, "s3.proxy.url": server.url, "s3.proxy.user": "u", "s3.proxy.password": "p@ss"}), 1)
+    found = [(path.startswith(url), it[2]["Proxy-Authorization"]) for path, it in server.objects.items() if path.endswith(".json")]
+    equal(found, [(True, "Basic " + base64.b64encode(b"u:p@ss").decode())], "the request")
 
 
 @check("tls-headers-and-retries")

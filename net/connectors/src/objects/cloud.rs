@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use klamm_connect_objects::calls::{Condition, Content, ObjectReply, Request, Version};
 use klamm_connect_objects::store::{Backend, Encryption, S3Options, StoreConfig};
-use klamm_net_client::http::{Client, Settings};
+use klamm_net_client::http::{Client, Proxies, Settings};
 use klamm_net_client::platform::TokioPlatform;
 use klamm_service::CallError;
 use object_store::aws::AmazonS3Builder;
@@ -42,6 +42,10 @@ impl Cloud {
         let endpoint = endpoint.map_err(|error| refused(&format!("its URL is invalid: {error}")))?;
         let mut settings = Settings::default();
         (settings.opened_tls, settings.read_timeout_ms) = (crate::tls::open(&config.tls).await?, 0);
+        if !config.proxy.is_empty() {
+            settings.proxies =
+                Proxies::read(&|_| None, &|name| Some(config.proxy.get(name)?.reveal().to_owned())).into();
+        }
         let transport = Transport(Client::new(&TokioPlatform::current(), settings));
         let (store, permissions) = match &config.backend {
             Backend::S3(options) => (

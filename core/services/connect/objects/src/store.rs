@@ -16,6 +16,9 @@ pub struct StoreConfig {
     pub tls: Tls,
     /// The kind of store.
     pub backend: Backend,
+    /// Java's properties for the proxy of this store, such as `proxyHost`. Without any, the worker's apply.
+    #[doc(hidden)]
+    pub proxy: std::collections::BTreeMap<&'static str, SecretText>,
 }
 
 /// A kind of store.

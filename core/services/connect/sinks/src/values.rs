@@ -18,9 +18,9 @@ pub(crate) fn text(data: &Data) -> Result<Bytes, Error> {
     raw(&data.value).map_or_else(|| java::to_string(data).map(Bytes::from), Ok)
 }
 
-pub(crate) fn json(data: &Data) -> Result<Bytes, Error> {
+pub(crate) fn json(data: &Data, replaces_null: bool) -> Result<Bytes, Error> {
     let mut out = Vec::new();
-    PlainJson::new(false).write(&mut out, data)?;
+    PlainJson::new(false).replaces_null(replaces_null).write(&mut out, data)?;
     Ok(out.into())
 }
 

@@ -161,7 +161,10 @@ impl Encoder<'_> {
         let bytes: Vec<u8> =
             if is_little_endian { bytes.iter().rev().copied().collect() } else { bytes.to_vec() };
         if self.dialect == Dialect::MySql {
-            return Ok(Param::Bytes(bytes.into()));
+            let number = bytes
+                .iter()
+                .try_fold(0_u64, |number, byte| Some(number.checked_mul(256)? | u64::from(*byte)));
+            return number.map(printed).ok_or_else(|| "the value has more than 64 bits".into());
         }
         let digits: String = bytes.iter().map(|byte| format!("{byte:08b}")).collect();
         let length = datum.schema.and_then(|schema| parameter(schema, "length")?.parse::<usize>().ok());

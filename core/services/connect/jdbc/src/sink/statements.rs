@@ -84,7 +84,7 @@ impl Template {
                 let mut sql =
                     format!("INSERT INTO {table} ({}) VALUES ", self.names(&self.columns).join(", "));
                 for row in 0..rows {
-                    for index in 0..self.columns.len() {
+                    for (index, column) in self.columns.iter().enumerate() {
                         sql += if index > 0 {
                             ","
                         } else if row > 0 {
@@ -92,7 +92,7 @@ impl Template {
                         } else {
                             "("
                         };
-                        next.push(&mut sql);
+                        next.push(&mut sql, column);
                     }
                 }
                 sql + ")"
@@ -100,7 +100,7 @@ impl Template {
             }
             Operation::Update => {
                 let assignments =
-                    others.iter().map(|it| format!("{} = {}", self.dialect.quote(&it.name), next.plain()));
+                    others.iter().map(|it| format!("{} = {}", self.dialect.quote(&it.name), next.plain(it)));
                 let unchanged =
                     others.is_empty().then(|| format!("{0} = {0}", self.dialect.quote(&key[0].name)));
                 let assignments = assignments.chain(unchanged).collect::<Vec<_>>().join(", ");
@@ -156,23 +156,25 @@ struct Placeholders {
 }
 
 impl Placeholders {
-    fn push(&mut self, sql: &mut String) {
+    fn push(&mut self, sql: &mut String, column: &TableColumn) {
         self.count += 1;
         match self.dialect {
             Dialect::Postgres => write!(sql, "${}", self.count).expect("a string takes any text"),
+            // Whether a string for this type is bytes or digits would depend on the earlier executions of the statement.
+            Dialect::MySql if column.class == Class::Bits => *sql += "CAST(? AS UNSIGNED)",
             Dialect::MySql => sql.push('?'),
         }
     }
 
-    fn plain(&mut self) -> String {
+    fn plain(&mut self, column: &TableColumn) -> String {
         let mut text = String::new();
-        self.push(&mut text);
+        self.push(&mut text, column);
         text
     }
 
     /// MySQL would compare a number with a string as floating-point numbers.
     fn compared(&mut self, column: &TableColumn) -> String {
-        match (self.dialect, &column.class, self.plain()) {
+        match (self.dialect, &column.class, self.plain(column)) {
             (Dialect::MySql, Class::Decimal(size), it) => {
                 format!("CAST({it} AS DECIMAL(65,{}))", size.map_or(0, |(_, scale)| scale))
             }

@@ -79,7 +79,6 @@ const UNSUPPORTED: &[(&str, &str)] = &[
     ("s3.object.tagging", "false"),
     ("s3.object.tagging.key.value.pairs", ""),
     ("s3.schema.partition.affix.type", "NONE"),
-    ("s3.proxy.url", ""),
     ("s3.credentials.provider.sts.role.arn", ""),
     ("parquet.avro.write-old-list-structure", "false"),
     ("report.null.values.to.dlq", "false"),
@@ -130,7 +129,13 @@ pub(super) fn keys() -> Vec<ConfigKey> {
         choice(ACL, ACLS, "The canned ACL of objects."),
     ];
     let unused = ["storage.class", "s3.part.size", "s3.part.retries"].map(unused);
-    [bucket.required()].into_iter().chain(others).chain(own).chain(unused).collect()
+    [bucket.required()]
+        .into_iter()
+        .chain(others)
+        .chain(own)
+        .chain(store::proxy_keys())
+        .chain(unused)
+        .collect()
 }
 
 pub(super) fn parse(
@@ -144,7 +149,7 @@ pub(super) fn parse(
         encryption: encryption(settings)?,
         acl: settings.given(ACL).map(|acl| (ACL, acl.to_ascii_lowercase())),
     };
-    let store = store::parse(config, settings, access, &STORE_KEYS, extras)?;
+    let store = store::with_proxy(store::parse(config, settings, access, &STORE_KEYS, extras)?, settings)?;
     let (output, extension) = output(config, settings)?;
     let directory = directory(settings)?;
     let is_by_time = directory.iter().any(|part| matches!(part, Part::Time(_)));

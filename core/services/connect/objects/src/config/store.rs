@@ -12,6 +12,9 @@ use crate::store::{Backend, Encryption, S3Options, StoreConfig};
 
 pub(super) const ACCESS_KEY: &str = "aws.access.key.id";
 pub(super) const SECRET_KEY: &str = "aws.secret.access.key";
+const PROXY_URL: &str = "s3.proxy.url";
+const PROXY_USER: &str = "s3.proxy.user";
+const PROXY_PASSWORD: &str = "s3.proxy.password";
 const TYPE: &str = "klamm.store.type";
 const GCS_CREDENTIALS: &str = "klamm.gcs.credentials.json";
 const AZURE_ACCOUNT: &str = "klamm.azure.account.name";
@@ -106,7 +109,43 @@ pub(super) fn parse(
             format!("It has no effect, because {} is not HTTPS", keys.endpoint),
         ));
     }
-    Ok(StoreConfig { bucket, endpoint, tls, backend })
+    Ok(StoreConfig { bucket, endpoint, tls, backend, proxy: Default::default() })
+}
+
+pub(super) fn proxy_keys() -> [ConfigKey; 3] {
+    [
+        text(PROXY_URL, "An HTTP proxy, as http://HOST:PORT."),
+        text(PROXY_USER, "The user for the proxy."),
+        password(PROXY_PASSWORD, "The password for the proxy."),
+    ]
+}
+
+pub(super) fn with_proxy(mut store: StoreConfig, settings: &Settings) -> Result<StoreConfig, ConfigError> {
+    let Some(url) = settings.given(PROXY_URL) else { return Ok(store) };
+    let uri =
+        endpoint(url).ok().filter(|url| url.starts_with("http:")).and_then(|url| url.parse::<Uri>().ok());
+    let uri = uri.ok_or_else(|| {
+        invalid(PROXY_URL, format!("Expected http://HOST:PORT, with the user in {PROXY_USER}"))
+    })?;
+    if store.backend.lacks_credentials() {
+        let reason = format!(
+            "It is required with {PROXY_URL}: the worker's own credentials are not sent to another server"
+        );
+        return Err(invalid(credentials_key(&store.backend), reason));
+    }
+
+    let port = uri.port_u16().map(|port| port.to_string());
+    let properties = [
+        ("proxyHost", uri.host()),
+        ("proxyPort", port.as_deref()),
+        ("proxyUser", settings.given(PROXY_USER)),
+        ("proxyPassword", settings.given(PROXY_PASSWORD)),
+        ("http.nonProxyHosts", Some("")),
+    ];
+    store
+        .proxy
+        .extend(properties.into_iter().filter_map(|(name, value)| Some((name, SecretText::new(value?)))));
+    Ok(store)
 }
 
 fn credentials_key(backend: &Backend) -> &'static str {

@@ -18,6 +18,7 @@ fn problems(dialect: Dialect, changes: &str) -> Vec<String> {
 fn an_endpoint_needs_explicit_credentials() {
     let url = "store.url=http://127.0.0.1:9";
     assert_eq!(problems(Confluent, url), ["aws.access.key.id"]);
+    assert_eq!(problems(Confluent, "store.url=|s3.proxy.url=http://127.0.0.1:9"), ["aws.access.key.id"]);
     assert_eq!(
         problems(Confluent, &format!("{url}|aws.access.key.id= |aws.secret.access.key=")),
         ["aws.access.key.id"]
@@ -45,6 +46,7 @@ fn invalid_and_unsupported_values_name_their_key() {
         "format.class=com.example.JsonFormat",
         "partitioner.class=com.example.Own",
         "topics.dir=a/../b",
+        "s3.proxy.url=http://user:password@127.0.0.1:9",
         "topics.dir=a\0",
         "timezone=Nowhere",
         "store.kafka.keys=true",

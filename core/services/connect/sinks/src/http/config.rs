@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, ConfigKey, Settings};
+use klamm_connect_transforms::PlainJson;
 use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use klamm_service::http::{HeaderMap, HeaderName, Method};
@@ -118,7 +119,7 @@ fn confluent(config: &Config, access: &Access) -> Result<Http, ConfigError> {
         connect_timeout_ms: settings.count("http.connect.timeout.ms"),
         read_timeout_ms: settings.count("http.request.timeout.ms"),
     };
-    let mut http = plain(&settings, "http.api.url", options, settings.boolean("ssl.enabled"))?;
+    let mut http = plain(config, &settings, "http.api.url", options, settings.boolean("ssl.enabled"))?;
     let method = settings.text("request.method").unwrap_or_default().to_ascii_uppercase();
     http.method = Method::from_bytes(method.as_bytes()).expect("the choices are methods");
     http.headers = headers(&settings, "headers", settings.given("header.separator").unwrap_or("|"))?;
@@ -168,7 +169,7 @@ fn aiven(config: &Config, access: &Access) -> Result<Http, ConfigError> {
     tls.properties.remove("ssl.trust.all.certs");
     let timeout_ms = settings.count("http.timeout").saturating_mul(1_000);
     let options = HttpOptions { tls, connect_timeout_ms: timeout_ms, read_timeout_ms: timeout_ms };
-    let mut http = plain(&settings, "http.url", options, false)?;
+    let mut http = plain(config, &settings, "http.url", options, false)?;
     http.headers = headers(&settings, "http.headers.additional", ",")?;
     let (kind, authorization) = ("http.authorization.type", "http.headers.authorization");
     if settings.is(kind, "static") != settings.given(authorization).is_some() {
@@ -195,6 +196,7 @@ fn aiven(config: &Config, access: &Access) -> Result<Http, ConfigError> {
 
 /// A sink that posts each value as it is.
 fn plain(
+    config: &Config,
     settings: &Settings,
     url_key: &'static str,
     options: HttpOptions,
@@ -223,6 +225,7 @@ fn plain(
         forwards_headers: false,
         oauth: None,
         format: Format::Json,
+        replaces_null: PlainJson::is_null_replaced(config),
         framing: Framing::default(),
         on_null: OnNull::Reject,
         retried: vec![408..=408, 500..=u16::MAX],

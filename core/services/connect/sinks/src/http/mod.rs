@@ -85,6 +85,7 @@ struct Http {
     forwards_headers: bool,
     oauth: Option<Oauth>,
     format: Format,
+    replaces_null: bool,
     framing: Framing,
     on_null: OnNull,
     retried: Vec<RangeInclusive<u16>>,
@@ -106,7 +107,7 @@ impl Http {
         let body = match (self.format, values::raw(&record.value.value)) {
             (_, Some(bytes)) => Ok(bytes),
             (Format::Text, None) => values::text(&record.value),
-            (Format::Json, None) => values::json(&record.value),
+            (Format::Json, None) => values::json(&record.value, self.replaces_null),
         };
         body.map(Some).map_err(|error| self.refusal(error))
     }

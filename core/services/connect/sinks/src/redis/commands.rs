@@ -48,6 +48,7 @@ pub(super) struct Encoder {
     pub(super) separator: String,
     /// 0 is no expiry.
     pub(super) ttl_seconds: u32,
+    pub(super) replaces_null: bool,
 }
 
 impl Encoder {
@@ -80,7 +81,8 @@ impl Encoder {
 
     fn arguments(&self, record: &Record) -> Result<Vec<Bytes>, Error> {
         let (key, value) = (&record.key, &record.value);
-        let content = || values::raw(&value.value).map_or_else(|| values::json(value), Ok);
+        let content =
+            || values::raw(&value.value).map_or_else(|| values::json(value, self.replaces_null), Ok);
         Ok(match self.structure {
             Structure::String => vec![content()?],
             Structure::Json => vec!["$".into(), content()?],

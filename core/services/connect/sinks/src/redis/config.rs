@@ -3,6 +3,7 @@
 use klamm_common::config::SecretText;
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
+use klamm_connect_transforms::PlainJson;
 use klamm_service::Secret;
 use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::uri::Authority;
@@ -119,6 +120,7 @@ fn redis(config: &Config, access: &Access) -> Result<Redis, ConfigError> {
         |key, former| if config.contains_key(former) && !config.contains_key(key) { former } else { key };
     let chosen = |key, former| settings.text(either(key, former)).unwrap_or_default();
     let encoder = Encoder {
+        replaces_null: PlainJson::is_null_replaced(config),
         structure: structure(
             either("redis.type", "redis.command") == "redis.command",
             chosen("redis.type", "redis.command"),
@@ -153,6 +155,7 @@ fn custenborder(config: &Config, access: &Access) -> Result<Redis, ConfigError> 
     copy(&settings, &mut server.tls, &stores);
     secure(&mut server.tls, "redis.ssl.enabled", &settings)?;
     let encoder = Encoder {
+        replaces_null: PlainJson::is_null_replaced(config),
         structure: Structure::String,
         keyspace: String::new(),
         separator: String::new(),

@@ -2,6 +2,7 @@
 
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
+use klamm_connect_transforms::PlainJson;
 use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::header::AUTHORIZATION;
 use klamm_service::http::{HeaderMap, Uri};
@@ -139,7 +140,14 @@ fn open(definition: &ConfigDef, config: &Config, access: &Access) -> Result<Sear
     let (connect_timeout_ms, read_timeout_ms) =
         (settings.count("connection.timeout.ms"), settings.count("read.timeout.ms"));
     let session = Session::new(HttpOptions { tls, connect_timeout_ms, read_timeout_ms });
-    Ok(Search::new(session, urls, headers, limits, Encoder::new(&settings), &settings))
+    Ok(Search::new(
+        session,
+        urls,
+        headers,
+        limits,
+        Encoder::new(&settings, PlainJson::is_null_replaced(config)),
+        &settings,
+    ))
 }
 
 /// Without a slash at the end. As in the originals, one URL with https makes all of them use it.

@@ -89,10 +89,11 @@ pub(super) struct Encoder {
     pub(super) is_compact: bool,
     on_null: OnNull,
     drops_invalid: bool,
+    replaces_null: bool,
 }
 
 impl Encoder {
-    pub(super) fn new(settings: &Settings) -> Self {
+    pub(super) fn new(settings: &Settings, replaces_null: bool) -> Self {
         let chosen = |key| settings.text(key).unwrap_or_default().to_ascii_lowercase();
         let is_upsert = settings.is("write.method", "upsert") || settings.is("index.write.method", "upsert");
         Self {
@@ -112,6 +113,7 @@ impl Encoder {
                 "ignore" => OnNull::Ignore,
                 _ => OnNull::Fail,
             },
+            replaces_null,
             drops_invalid: settings.boolean("drop.invalid.message"),
         }
     }
@@ -200,7 +202,9 @@ impl Encoder {
             out.extend(json.get().bytes().filter(|byte| !matches!(byte, b'\n' | b'\r')));
         } else {
             let rewritten = uses_schema.then(|| mapping::with_entries(data, self.is_compact)).flatten();
-            PlainJson::new(uses_schema).write(out, rewritten.as_ref().unwrap_or(data))?;
+            PlainJson::new(uses_schema)
+                .replaces_null(self.replaces_null)
+                .write(out, rewritten.as_ref().unwrap_or(data))?;
         }
         if out[start] == b'{' {
             Ok(())

@@ -89,3 +89,15 @@ fn tls_settings_need_https() {
         ["https://a:1", "https://b:2"]
     );
 }
+
+#[test]
+fn a_null_becomes_its_default_only_if_the_converter_would_replace_it() {
+    let field = Field::new("a", Schema::optional(Kind::String).with_default("x".into()));
+    let mut record = record(0, "k".into(), Value::Null);
+    record.record.value = Data::new(Schema::new(Kind::Struct(vec![field])), Value::Struct(vec![Value::Null]));
+    for (setting, expected) in [("true", json!("x")), ("false", json!(null))] {
+        let (document, _) =
+            open(&[("value.converter.replace.null.with.default", setting)]).unwrap().encode(&record).unwrap();
+        assert_eq!(lines(&document)[1], json!({"a": expected}));
+    }
+}

@@ -44,7 +44,10 @@ impl PlainJson {
         let given = ["replace.null.with.default", "value.converter.replace.null.with.default"]
             .into_iter()
             .find_map(|key| config.get(key));
-        given.is_none_or(|value| !value.trim().eq_ignore_ascii_case("false"))
+        let is = |value: &String, text| value.trim().eq_ignore_ascii_case(text);
+        let is_default_ignored =
+            config.get("value.converter.ignore.default.for.nullables").is_some_and(|it| is(it, "true"));
+        given.map_or(!is_default_ignored, |value| !is(value, "false"))
     }
 
     /// Appends one value, without a line break.
