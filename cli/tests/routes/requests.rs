@@ -133,6 +133,7 @@ fn body(service: &str, method: &str, template: &str) -> Value {
         (_, "GET" | "DELETE", _) | ("balancer", ..) => Value::Null,
 
         ("registry", _, "subjects" | "versions") => json!({"schema": schema}),
+        ("registry", _, "") => json!({}),
         ("registry", _, "config") => json!({"compatibility": "NONE"}),
         ("registry", _, "mode") => json!({"mode": "READWRITE"}),
 

@@ -122,8 +122,11 @@ impl Submission {
                 MessageIndexes::Imported => self.normalizes,
                 MessageIndexes::Compiled => self.normalizes || !own.declares_map_entries,
             };
+        // Karapace sorts the keys of a JSON Schema, so their order is unknown.
+        let ignores_order =
+            self.normalizes || (self.content.format == Format::Json && stored.resolved == stored.normalized);
         let is_same =
-            stored.resolved == own.resolved || (self.normalizes && stored.normalized == own.normalized);
+            stored.resolved == own.resolved || (ignores_order && stored.normalized == own.normalized);
         Ok((is_same && indexes_agree) || self.is_rounded_in(text))
     }
 

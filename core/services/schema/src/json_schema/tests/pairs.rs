@@ -23,7 +23,12 @@ fn a_compatible_reader_accepts_every_document_of_the_writer() {
         assert_eq!(broken(&writer, &writer, Policy::Strict), "", "{}", context());
         for text in [writer.text(), writer.normalized()] {
             let again = super::try_parse(&text).unwrap();
-            assert_eq!((again.text(), again.meaning()), (text, writer.meaning()), "{}", context());
+            assert_eq!(
+                (again.text(), again.meaning().normalized),
+                (text, writer.meaning().normalized),
+                "{}",
+                context()
+            );
         }
         let candidates =
             (0..60).map(|at| generator.document(&schemas[1], &schemas[usize::from(at % 4 > 0)], 6));
