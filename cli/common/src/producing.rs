@@ -91,7 +91,7 @@ impl Tally {
             }
             (SendError::Refused(ErrorCode::INVALID_RECORD), 0) => failure
                 .next("a compacted topic needs keys, and one with schema validation a schema of its subject"),
-            (SendError::Refused(ErrorCode::INVALID_CONFIG), 0) => failure.next(
+            (SendError::Refused(ErrorCode::INVALID_CONFIG), _) => failure.next(
                 "a topic with schema validation needs the broker setting confluent.schema.registry.url",
             ),
             (_, 0) => failure,
