@@ -213,7 +213,9 @@ mod tests {
         ] {
             assert_eq!(pattern("yyyy-MM-dd").format(parse(format, text).unwrap()), expected, "{text}");
         }
-        for (format, text) in [("yyyy", "-5"), ("yyyy", "4294967296"), ("MMM", " Jan")] {
+        for (format, text) in
+            [("yyyy", "-5"), ("yyyy", "4294967296"), ("MMM", " Jan"), ("yyyyMMdd", "204 60128")]
+        {
             assert_eq!(parse(format, text), None, "{text}");
         }
     }

@@ -132,7 +132,8 @@ fn is_number(item: &Item) -> bool {
 /// A number and its length. In the JDK, it may be negative, and wraps around at 32 bits.
 fn number(rest: &mut &str, width: Option<usize>, dialect: Dialect) -> Result<(i64, usize), Reason> {
     let field = rest.get(..width.unwrap_or(rest.len())).ok_or(MISMATCH)?;
-    let text = field.trim_start_matches([' ', '\t']);
+    let skips_spaces = dialect == Dialect::Jdk || width.is_none();
+    let text = if skips_spaces { field.trim_start_matches([' ', '\t']) } else { field };
     let sign = usize::from(text.starts_with('-'));
     let length = sign + text.bytes().skip(sign).take_while(u8::is_ascii_digit).count();
     let number: i64 = text[..length].parse().map_err(|_| MISMATCH)?;
