@@ -43,6 +43,8 @@ pub(super) struct Batch {
     /// When it is given up.
     pub(super) deadline: Timestamp,
     pub(super) attempts: u32,
+    /// How often a broker has refused its sequence although all earlier batches were acknowledged.
+    pub(super) gaps: u32,
     /// Of the last attempt that was answered.
     pub(super) last_error: ErrorCode,
     /// Some attempt ended without a word that excludes that the batch was written.
@@ -67,6 +69,7 @@ impl Batch {
             lingers_until: now.after_ms(i64::from(config.linger_ms)),
             deadline: now.after_ms(i64::from(config.delivery_timeout_ms)),
             attempts: 0,
+            gaps: 0,
             last_error: ErrorCode::NONE,
             uncertain: false,
             sequence: None,

@@ -26,6 +26,8 @@ use klamm_common::types::TopicPartition;
 const LAST_EXPLICIT_VERSION: i16 = 11;
 /// The last version that names topics; later ones carry their ids.
 const LAST_VERSION_WITH_NAMES: i16 = 12;
+/// How often a gap in the sequence is attributed to a former leader. With the default backoff, that takes about five seconds.
+const GAPS_DOUBTED: u32 = 8;
 
 /// The parts of a producer that decide when a queue needs attention.
 struct Planner<'a> {
@@ -303,10 +305,10 @@ impl Producer {
         code: ErrorCode,
         fx: &mut Effects,
     ) {
-        let retry_at = self.cluster.retry_at(now, 1);
         let Some(queue) = self.partitions.get_mut(partition) else { return };
         let Some(index) = queue.position(id) else { return };
         let batch = &mut queue.batches[index];
+        let retry_at = self.cluster.retry_at(now, batch.gaps + 1);
         let moved = batch.sent_sequence != batch.sequence;
         batch.on_retry(code, false, if moved { now.monotonic } else { retry_at });
         let settles = code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && (index > 0 || moved);
@@ -315,6 +317,14 @@ impl Producer {
         }
         if self.transaction.is_some() {
             return self.fail(partition, id, SendError::Refused(code), code, fx);
+        }
+
+        // A former leader lacks the batches that its successor has acknowledged. A reset would fail the uncertain batches.
+        let is_costly = queue.batches.iter().any(Batch::is_uncertain);
+        let batch = &mut queue.batches[index];
+        if code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && is_costly && batch.gaps < GAPS_DOUBTED {
+            batch.gaps += 1;
+            return self.cluster.refresh_metadata();
         }
         queue.resetting = true;
     }
