@@ -309,7 +309,6 @@ fn cannot_write(topic: &str, error: SendError) -> Interrupt {
     let reason = format!("cannot write to the topic {topic}: {error}");
     match error {
         SendError::RecordTooLarge => Interrupt::Recurring(reason),
-        SendError::Refused(code) if Rejections::include(code) => Interrupt::Recurring(reason),
         SendError::NoSuchPartition | SendError::Unsupported(_) => Interrupt::Fatal(reason),
         SendError::Refused(code) | SendError::NoMetadata(code) => Interrupt::of_code(code, reason),
         _ => Interrupt::Rejoin(reason),
