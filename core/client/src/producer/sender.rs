@@ -296,7 +296,7 @@ impl Producer {
 
     /// The broker expected another sequence. If an earlier batch is still open, or our sequence moved up meanwhile,
     /// another attempt settles it; else the sequence of this partition starts again under a new epoch.
-    /// In a transaction, that fails it.
+    /// In a transaction, that fails it. Otherwise a gap is first retried [`GAPS_DOUBTED`] times if a batch is uncertain.
     fn on_sequence_refused(
         &mut self,
         now: Now,
