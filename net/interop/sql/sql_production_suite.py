@@ -73,6 +73,18 @@ def held():
         query.await_ids(0, 6, 1, 2, 3, 5, 7)
 
 
+@check("rejected-transactions-are-retried-short", 240)
+def retried():
+    """Under exactly-once, each attempt fails the query. It is not quarantined, so raising the limit is enough."""
+    backoff = {f"ksql.query.retry.backoff.{bound}.ms": 100 for bound in ("initial", "max")}
+    with SqlServer(Environment.bootstrap, {"processing.guarantee": "exactly_once_v2", **backoff}) as sql:
+        query = Padded(sql, "retried", {})
+        query.insert(0, 6, 1)
+        until(lambda: len(sql.run(f"EXPLAIN {query.id};")[0]["queryDescription"]["queryErrors"]) > 7, "more failures than a quarantine takes", 120)
+        klamm("topic", "alter", query.topic, "-b", sql.bootstrap, "--config", "max.message.bytes=2000000")
+        query.await_ids(0, 6, 1)
+
+
 @check("a-waiting-query-can-be-stopped", 240)
 def stopped():
     with SqlServer(Environment.bootstrap) as sql:

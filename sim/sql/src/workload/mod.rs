@@ -111,11 +111,7 @@ impl Workload for Sql {
         ]);
         if let Some(poison) = poison {
             history.lock().poison = Progress::Creating;
-            processes.push(clients.process(
-                "operator",
-                400,
-                Operator::new(poison, pipeline.is_exactly_once, stage.draw()),
-            ));
+            processes.push(clients.process("operator", 400, Operator::new(poison, stage.draw())));
         }
         host(stage, processes, SqlChecker::new(pipeline, servers, history))
     }

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use klamm_client::producer::SendError;
 use klamm_service::Event;
 use klamm_sim_host::{CheckCode, Draw, Observation, Origin, Stage, Time};
 use klamm_sql_server::Config;
+use klamm_wire::ErrorCode;
 use serde_json::Value;
 
 use super::History;
@@ -94,21 +96,20 @@ impl Progress {
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
     poison: Poison,
-    /// Whether the query waits with a rejected result, and so is not quarantined.
-    holds: bool,
+
     remedy: Progress,
     query_id: String,
 }
 
 impl Operator {
-    pub(super) fn new(poison: Poison, is_exactly_once: bool, draw: &mut Draw) -> Self {
+    pub(super) fn new(poison: Poison, draw: &mut Draw) -> Self {
         let is_rejected = matches!(poison, Poison::Rejected);
         let remedy = if is_rejected && draw.random.chance(750_000) {
             Progress::Releasing
         } else {
             Progress::Terminating
         };
-        Self { poison, holds: is_rejected && !is_exactly_once, remedy, query_id: String::new() }
+        Self { poison, remedy, query_id: String::new() }
     }
 }
 
@@ -146,9 +147,11 @@ impl Script<History> for Operator {
         }
 
         let mut queries = values.iter().filter_map(|entities| entities[0]["queries"].as_array()).flatten();
+        // A result that the broker rejects is retried without a limit.
+        let is_retried = matches!(self.poison, Poison::Rejected);
         match (history.poison, queries.find(|query| query["sinks"][0] == NAME)) {
             (Progress::Failing, Some(query))
-                if (self.holds || query["quarantined"] == true) && query["state"] == "ERROR" =>
+                if (is_retried || query["quarantined"] == true) && query["state"] == "ERROR" =>
             {
                 query["id"].as_str().unwrap_or_default().clone_into(&mut self.query_id);
                 history.poison = Progress::Explaining;
@@ -159,7 +162,7 @@ impl Script<History> for Operator {
     }
 }
 
-/// Counts the failures of the query in each incarnation of a server.
+/// Counts the failures of the query in each incarnation of a server, except the broker's rejections, which cause no quarantine.
 #[derive(Debug, Default)]
 pub(super) struct Failures(BTreeMap<Origin, Vec<Time>>);
 
@@ -176,6 +179,10 @@ impl Failures {
         };
         if !event.to_string().contains(NAME) {
             return false;
+        }
+
+        if event.to_string().contains(&SendError::Refused(ErrorCode::INVALID_TIMESTAMP).to_string()) {
+            return true;
         }
 
         let (times, now) = (self.0.entry(origin.clone()).or_default(), stage.now());
