@@ -219,6 +219,27 @@ fn a_lost_response_does_not_duplicate() {
     }
 }
 
+/// A former leader reports a gap, because it lacks the batches that its successor has acknowledged.
+#[test]
+fn a_passing_gap_does_not_fail_an_uncertain_batch() {
+    let mut broker = broker();
+    create(&mut broker, "t", 1, &[]);
+    let mut producer = producer(ProducerConfig { linger_ms: 0, ..Default::default() });
+    producer.strike(ApiKey::Produce, Fault::LoseResponse);
+    producer.rewrite = |response| {
+        if let Response::Produce(produce) = response {
+            produce.responses[0].partition_responses[0].error_code = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
+        }
+    };
+    send_all(&mut broker, &mut producer, "t", 0..1);
+    pass(&mut broker, &mut [&mut producer], 2_000);
+    assert!(producer.sent[&ApiKey::Produce] > 2);
+
+    producer.rewrite = |_| {};
+    pass(&mut broker, &mut [&mut producer], 5_000);
+    assert_eq!(delivered(&mut producer), [(0, 0)].into());
+}
+
 /// Goal: a batch lost on its way delays the ones behind it and is not overtaken.
 #[test]
 fn a_lost_request_keeps_the_order() {
