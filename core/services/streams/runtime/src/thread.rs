@@ -397,7 +397,17 @@ impl StreamThread {
                 self.session = Some(Session::open(cx, shared)?);
             }
         }
-        self.session.as_mut().map_or(Ok(()), |session| session.advance(cx, shared))
+        let Some(session) = &mut self.session else { return Ok(()) };
+        session.advance(cx, shared)?;
+        // The last commit cannot pass a record that is held.
+        if self.phase != Phase::Running
+            && shared.rejected.policy == Rejections::HoldRecord
+            && session.held_record().is_some()
+        {
+            session.leave(cx, shared);
+            session.advance(cx, shared)?;
+        }
+        Ok(())
     }
 
     fn on_interrupt<C>(&mut self, cx: &mut Cx<'_, C>, interrupt: Interrupt) {

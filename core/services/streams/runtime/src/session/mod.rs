@@ -179,8 +179,9 @@ impl Session {
         }
     }
 
+    /// A producer that holds a record does not close.
     pub(crate) fn has_left(&self) -> bool {
-        self.phase == Phase::Leaving(0)
+        self.phase == Phase::Leaving(self.sink.producer.machine().held().is_some().into())
     }
 
     /// Ends at once, as a crash would.
