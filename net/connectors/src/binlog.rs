@@ -41,7 +41,18 @@ impl fmt::Debug for Handle {
 pub(crate) async fn execute(call: &BinlogCall) -> Result<Reply, CallError> {
     let result = match call {
         BinlogCall::Open(target, server_id, start) => {
-            within(Some(SILENCE_MAX), open(target, *server_id, start)).await.map(Reply::new)
+            within(Some(SILENCE_MAX), open(target, *server_id, start, "")).await.map(Reply::new)
+        }
+        BinlogCall::OpenMariaDb(target, server_id, start, gtids) => {
+            // At level 4, the server sends its GTID events as they are.
+            let state =
+                gtids.as_ref().map(|gtids| format!(", @slave_connect_state = '{gtids}'")).unwrap_or_default();
+            within(
+                Some(SILENCE_MAX),
+                open(target, *server_id, start, &format!(", @mariadb_slave_capability = 4{state}")),
+            )
+            .await
+            .map(Reply::new)
         }
         BinlogCall::Read(Binlog(handle)) => {
             let Handle(stream) = handle.get().ok_or_else(crate::unsupported)?;
@@ -52,9 +63,14 @@ pub(crate) async fn execute(call: &BinlogCall) -> Result<Reply, CallError> {
     Ok(result.unwrap_or_else(Reply::new))
 }
 
-async fn open(target: &Target, server_id: u32, start: &BinlogStart) -> Result<Binlog, SqlError> {
-    let mut conn = mysql::open_with(target, Some(EVENT_BYTES_MAX)).await?;
-    conn.query_drop(SETTINGS).await.map_err(mysql::error)?;
+async fn open(
+    target: &Target,
+    server_id: u32,
+    start: &BinlogStart,
+    settings: &str,
+) -> Result<Binlog, SqlError> {
+    let mut conn = mysql::open_with(&crate::sql::hosts::choose(target).await?, Some(EVENT_BYTES_MAX)).await?;
+    conn.query_drop([SETTINGS, settings].concat()).await.map_err(mysql::error)?;
     let request = match start {
         BinlogStart::Position(file, position) => {
             BinlogStreamRequest::new(server_id).with_filename(file.as_bytes()).with_pos(*position)

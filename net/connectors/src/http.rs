@@ -10,7 +10,8 @@ use klamm_connect_sinks::calls::{HttpCall, HttpReply};
 use klamm_net_client::TokioPlatform;
 use klamm_net_client::http::{Client, Settings, body};
 use klamm_service::CallError;
-use klamm_service::http::Request;
+use klamm_service::http::{HeaderMap, Request};
+use object_store::aws::{AwsAuthorizer, AwsCredential};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
@@ -22,7 +23,7 @@ pub(crate) async fn execute(call: &HttpCall) -> Result<Reply, CallError> {
     let mut request = Request::new(body(call.body.clone()));
     *request.method_mut() = call.method.clone();
     *request.uri_mut() = call.url.clone();
-    *request.headers_mut() = call.headers.clone();
+    *request.headers_mut() = signed_headers(call)?;
     let (head, content) = client.send(request).await.map_err(|error| failure(call, &error))?.into_parts();
     let limit = Some(call.options.read_timeout_ms).filter(|ms| *ms > 0).unwrap_or(u32::MAX);
     let read = Limited::new(content, RESPONSE_BYTES_MAX).collect();
@@ -60,4 +61,18 @@ fn failure(call: &HttpCall, error: &io::Error) -> CallError {
         }
         _ => CallError::Unknown(message),
     }
+}
+
+fn signed_headers(call: &HttpCall) -> Result<HeaderMap, CallError> {
+    let Some(signature) = &call.signature else { return Ok(call.headers.clone()) };
+    let [key_id, secret_key] = signature.keys.each_ref().map(|key| key.reveal().to_owned());
+    let credential = AwsCredential { key_id, secret_key, token: None };
+
+    let mut request = Request::new(call.body.clone().into());
+    (*request.method_mut(), *request.uri_mut(), *request.headers_mut()) =
+        (call.method.clone(), call.url.clone(), call.headers.clone());
+    let signed = AwsAuthorizer::new(&credential, &signature.service, &signature.region)
+        .try_authorize(&mut request, None);
+    signed.map_err(|error| CallError::Refused(format!("Cannot sign the request: {error}").into()))?;
+    Ok(request.into_parts().0.headers)
 }

@@ -5,6 +5,10 @@
 mod binlog;
 mod files;
 mod http;
+#[cfg(feature = "mongodb")]
+mod mongodb;
+#[cfg(feature = "mqtt")]
+mod mqtt;
 mod objects;
 mod offsets;
 mod process;
@@ -21,7 +25,7 @@ use klamm_connect_cdc::mysql::calls::BinlogCall;
 use klamm_connect_cdc::postgres::replication::ReplicationCall;
 use klamm_connect_database::SqlCall;
 use klamm_connect_objects::calls::ObjectCall;
-use klamm_connect_sinks::calls::{HttpCall, RedisCall};
+use klamm_connect_sinks::calls::{Computation, HttpCall, RedisCall};
 use klamm_service::CallError;
 
 pub use files::read_file;
@@ -32,7 +36,17 @@ pub use files::read_file;
 /// # Errors
 /// The call has failed, or has a type that this crate does not know.
 pub async fn execute(call: Call) -> Result<Reply, CallError> {
-    if let Some(call) = call.get::<FileCall>() {
+    #[cfg(feature = "mongodb")]
+    if let Some(call) = call.get() {
+        return mongodb::execute(call).await;
+    }
+    #[cfg(feature = "mqtt")]
+    if let Some(call) = call.get() {
+        return mqtt::execute(call).await;
+    }
+    if let Some(Computation(compute)) = call.get().cloned() {
+        blocking(move || Ok(compute())).await
+    } else if let Some(call) = call.get::<FileCall>() {
         file(call.clone()).await
     } else if let Some(call) = call.get::<ProcessCall>() {
         process::execute(call).await

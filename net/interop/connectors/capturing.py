@@ -50,7 +50,10 @@ def failure(url: str, connector: str) -> str:
 
 
 def plugin_path(connector: str) -> str:
-    """The value of plugin.path for Debezium's connector `postgres` or `mysql`."""
+    """The value of plugin.path for Debezium's connector `postgres`, `mysql` or `mongodb`. The last includes MongoDB's own."""
+    if connector == "mongodb":
+        artifacts = ["io.debezium:debezium-connector-mongodb:3.6.1.Final", "org.mongodb.kafka:mongo-kafka-connect:2.0.1"]
+        return ",".join(os.path.dirname(install.maven(artifact.split(":")[1], artifact)) for artifact in artifacts)
     return str(os.path.dirname(install.maven(f"debezium-{connector}", f"io.debezium:debezium-connector-{connector}:{DEBEZIUM}")))
 
 
@@ -96,6 +99,8 @@ def without_times(event: Event, positions: Sequence[str]) -> None:
     times = ["ts_ms", "ts_us", "ts_ns"]
     blur(event["headers"], ["__debezium.context.runId"])
     payload = (event["value"] or {}).get("payload") or {}
+    if not isinstance(payload, dict):
+        return
     blur(payload, times)
     blur(payload.get("source") or {}, ["version", *times, *(positions if payload.get("op") == "r" else [])])
     if payload.get("data_collections"):

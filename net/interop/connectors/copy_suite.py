@@ -21,7 +21,7 @@ import postgres_types
 from buckets import read_files
 from capturing import converters, events, failure
 from connectors import owners, properties, put, until
-from servers import HOST, Mysql, Postgres, free_port
+from servers import HOST, Mariadb, Mysql, Postgres, free_port
 from support import WORK, Platform, Server, klamm, request, write
 
 from check import check, equal, main, true
@@ -208,6 +208,23 @@ def objects():
             for records, rows in zip(sent.values(), archived(f"{name}_{kind}", sent, kind, sum(map(len, sent.values()))), strict=True):
                 for event, row in zip((it["value"]["payload"] for it in records if it["value"]), rows, strict=True):
                     true(is_same(event, row), f"{kind}: {str(event['after'])[:300]} became {str(row['after'])[:300]}")
+
+
+@check("mariadb-avro", limit=400)
+def with_mariadb():
+    with Mariadb("--log-bin=binlog", "--binlog-format=ROW") as server:
+        return copies(server, "maria", generated_tables.of_mysql(), converter("avro"))
+
+
+@check("apicurio-converter", limit=180)
+def apicurio():
+    keys = {key.replace("schema.registry", "apicurio.registry"): str(value).replace("confluent.connect.avro", "apicurio.registry.utils.converter")
+            for key, value in converter("avro").items()}
+    keys.update({f"{part}.converter.apicurio.registry.auto-register": "true" for part in ("key", "value")})
+    create(postgres(), "apicurio", "CREATE TABLE t (id int PRIMARY KEY, n int)")
+    postgres().sql("INSERT INTO apicurio.t VALUES (1, 2)")
+    with pipeline(postgres(), "apicurio", ["t"], keys):
+        await_copy(postgres(), "apicurio", ["t"])
 
 
 @check("a-placeholder-is-never-stored-short", limit=180)

@@ -262,5 +262,21 @@ def opensearch_overload_and_login():
     until(lambda: documents("busy") == {"busy+0+0": {"n": 1}}, "the document arrives", pause=0.5)
 
 
+@check("opensearch-data-streams", limit=400)
+def data_streams():
+    url = opensearch().url
+    request("PUT", f"{url}/_index_template/logs", {"index_patterns": ["logs-*"], "data_stream": {}}, status=200)
+    keys = {"connection.url": url, "key.ignore": "true", "data.stream.dataset": "app", "data.stream.timestamp.field": "at", "topics": "stream"}
+    produce("stream", (1, {"at": "2024-01-01T00:00:00Z"}), (2, {"n": 2}))
+    for name in ("stream", "stream-again"):
+        start(name, SEARCH, {**keys, "data.stream.type": "LOGS"})
+        until(lambda: b'"kafka_offset":2' in request("GET", f"{worker().url}/connectors/{name}/offsets").body, f"{name} has committed")
+    request("POST", f"{url}/logs-app-stream/_refresh", status=200)
+    hits = request("GET", f"{url}/logs-app-stream/_search?sort=@timestamp", status=200).json()["hits"]["hits"]
+    equal([(hit["_index"][:4], hit["_source"]["@timestamp"] == hit["_source"].get("at")) for hit in hits], [(".ds-", True), (".ds-", False)], "hits")
+    start("no-template", SEARCH, {**keys, "data.stream.type": "metrics"})
+    until(lambda: "index template" in str(tasks(worker().url, "no-template")), "the task fails")
+
+
 if __name__ == "__main__":
     main("klamm connect", "")

@@ -29,7 +29,9 @@ waivers! {
     LAGGING_READ "lagging-read"
         "A Connect worker or a REST proxy can respond from an earlier state of an object, until it has caught up.";
     REPEATED_SNAPSHOT "repeated-snapshot"
-        "Without transactions, a row that is deleted between two attempts of a MySQL snapshot can lack its delete event.";
+        "Without transactions, a row that is deleted between two attempts of a MySQL or MongoDB snapshot can lack its delete event.";
+    LOST_OPLOG "lost-oplog"
+        "The changes between a gap in MongoDB's oplog and the next snapshot have no events.";
     DISTURBED_OBJECT "disturbed-object"
         "An object's state is unknown after a request for it was abandoned, was forwarded twice or reached a deposed coordinator, or its proxy has lost it.";
     CACHED_SCHEMA "cached-schema"

@@ -55,7 +55,7 @@ pub struct Log {
     /// The end of the log.
     pub end: Lsn,
     /// By client.
-    open: BTreeMap<u8, Transaction>,
+    pub(crate) open: BTreeMap<u8, Transaction>,
     last_xid: u32,
 }
 

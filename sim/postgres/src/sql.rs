@@ -13,6 +13,51 @@ use crate::server::{Backend, Server, id_of};
 pub(crate) const SELECT: &str = r#"SELECT "id", "value" FROM ONLY "public"."items""#;
 
 impl Server {
+    /// A query of an incremental snapshot, in the dialect of PostgreSQL or MySQL.
+    #[doc(hidden)]
+    pub fn chunk(&self, sql: &str) -> Result<Rows, SqlError> {
+        let words: Vec<&str> = sql
+            .split([' ', ',', '.', '(', ')', '"', '`', '\''])
+            .filter(|word| !["", "E"].contains(word))
+            .collect();
+        let after = |word: &str| words.iter().position(|other| *other == word).map(|at| &words[at + 1..]);
+        let number = |word| after(word).map(|rest| rest[0].parse::<i32>().expect("a number follows"));
+        let index = self
+            .schema
+            .current()
+            .iter()
+            .position(|table| Some(table.name) == after("public").map(|rest| rest[0]))
+            .expect("it names a table");
+        let table = &self.schema.current()[index];
+
+        // MySQL's floats are selected as `name + 0e0 AS name`.
+        let selected = after("klamm_key_0").into_iter().flatten().copied().take_while(|word| *word != "FROM");
+        let names: Vec<&str> =
+            ["id"].into_iter().chain(selected.filter(|word| !["+", "0e0", "AS"].contains(word))).collect();
+        let positions: Option<Vec<usize>> =
+            names.iter().map(|name| table.column_names().iter().position(|other| other == name)).collect();
+        let positions = positions.ok_or_else(|| SqlError::postgres("42703", "a column does not exist"))?;
+
+        let is_wanted = |id: i32| {
+            self.schema.index(id) == index
+                && Some(id) > number(">")
+                && number("<=").is_none_or(|end| id <= end)
+        };
+        let mut rows: Vec<_> = self
+            .log
+            .rows
+            .clone()
+            .into_iter()
+            .filter(|(id, _)| is_wanted(*id))
+            .map(|row| table.texts(row))
+            .collect();
+        if words.contains(&"DESC") {
+            rows.reverse();
+        }
+        rows.truncate(number("LIMIT").unwrap_or_default() as usize);
+        Ok(Rows::of(&names, rows.iter().map(|row| positions.iter().map(|at| row[*at].clone()).collect())))
+    }
+
     /// Returns `None` for a session of another server.
     pub(crate) fn execute_sql(&mut self, call: &SqlCall) -> Option<Result<Reply, SqlError>> {
         Some(match call {
@@ -49,6 +94,7 @@ impl Server {
                     Some(rows.ok_or_else(|| SqlError::postgres("22023", "invalid snapshot identifier"))?);
             }
             "SET" | "LOCK" => {}
+            "SELECT" if sql.contains("klamm_key_0") => return self.chunk(sql),
             "CREATE" if self.has_publication => {
                 return Err(SqlError::postgres("42710", "the publication already exists"));
             }
@@ -64,6 +110,10 @@ impl Server {
         let tables = self.schema.current().iter().enumerate().map(|(index, table)| (table_oid(index), table));
         let lines = match sql {
             catalog::SERVER => vec![format!("logical 150000 {} 1 2 9", self.log.end)],
+            catalog::RUNNING => {
+                self.log.open.values().map(|transaction| transaction.xid.to_string()).collect()
+            }
+            catalog::FLUSHED => vec![self.log.end.to_string()],
             catalog::SLOT => {
                 let process = self.holder().map_or("NULL".into(), |id| id.to_string());
                 self.slot.iter().map(|slot| format!("t {process} {} f", slot.confirmed)).collect()

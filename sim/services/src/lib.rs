@@ -50,6 +50,8 @@ mod rest;
 mod shares;
 #[cfg(feature = "connect")]
 mod sinks;
+#[cfg(feature = "connect")]
+mod sources;
 #[cfg(feature = "registry")]
 mod subjects;
 mod support;
@@ -98,7 +100,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         #[cfg(feature = "registry")]
         built_in(subjects::Subjects),
         #[cfg(feature = "connect")]
-        built_in(sinks::Sinks),
+        built_in(sinks::WEB_AND_REDIS),
         #[cfg(feature = "sql")]
         built_in(klamm_sql_sim::Queries),
         #[cfg(all(
@@ -114,7 +116,7 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         #[cfg(feature = "rest")]
         built_in(resources::Resources),
         #[cfg(feature = "connect")]
-        built_in(tables::Tables),
+        built_in(tables::Tables { is_incremental: false }),
         #[cfg(all(
             feature = "registry",
             feature = "rest",
@@ -125,5 +127,19 @@ pub fn all() -> Vec<Arc<dyn Workload>> {
         built_in(access::Access),
         #[cfg(feature = "registry")]
         built_in(validation::Validation),
+        #[cfg(feature = "connect")]
+        built_in(tables::Tables { is_incremental: true }),
+        #[cfg(feature = "connect")]
+        built_in(sources::Sources::MongoDb),
+        #[cfg(feature = "connect")]
+        built_in(sinks::stores::MONGODB),
+        #[cfg(feature = "connect")]
+        built_in(sinks::stores::ICEBERG),
+        #[cfg(feature = "connect")]
+        built_in(sources::Sources::Mqtt),
+        #[cfg(feature = "connect")]
+        built_in(sinks::stores::MQTT),
+        #[cfg(feature = "connect")]
+        built_in(sinks::stores::CLICKHOUSE),
     ]
 }

@@ -35,6 +35,14 @@ pub(crate) fn catalog(worker: &Config) -> Result<Catalog, Failure> {
         klamm_connect_jdbc::classes(),
         klamm_connect_objects::classes(),
         klamm_connect_sinks::classes(),
+        #[cfg(feature = "clickhouse")]
+        klamm_connect_clickhouse::classes(None),
+        #[cfg(feature = "iceberg")]
+        klamm_connect_iceberg::classes(None),
+        #[cfg(feature = "mongodb")]
+        klamm_connect_mongodb::classes(None),
+        #[cfg(feature = "mqtt")]
+        klamm_connect_mqtt::classes(None),
     ];
     classes.into_iter().flatten().for_each(|class| catalog.add(class));
     Ok(catalog)

@@ -58,6 +58,12 @@ pub use stream::{Secured, TlsStream};
 pub struct ClientTls(Arc<ClientConfig>);
 
 impl ClientTls {
+    /// For a driver that makes its own connections.
+    #[doc(hidden)]
+    pub fn into_config(self) -> Arc<ClientConfig> {
+        self.0
+    }
+
     /// Opens the stores that the settings name. Without a truststore, whoever this system trusts is trusted.
     ///
     /// # Errors

@@ -8,9 +8,10 @@ use klamm_connect_objects::store::{Backend, Encryption, S3Options, StoreConfig};
 use klamm_net_client::http::{Client, Proxies, Settings};
 use klamm_net_client::platform::TokioPlatform;
 use klamm_service::CallError;
-use object_store::aws::AmazonS3Builder;
+use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::multipart::{MultipartStore as _, PartId};
 use object_store::path::Path;
 use object_store::{
     ClientOptions, Error, GetOptions, HeaderMap, HeaderValue, ObjectStore, PutMode, RetryConfig,
@@ -22,9 +23,13 @@ use super::transport::{Failure, Transport};
 /// A request may take this long, and a second for each [`BYTES_PER_SECOND_MIN`] of its object.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const BYTES_PER_SECOND_MIN: u64 = 100_000;
+/// S3 takes up to 10,000 parts, which have at least 5 MiB except for the last one.
+const PART_BYTES: usize = 16 << 20;
 
 pub(super) struct Cloud {
     store: Box<dyn ObjectStore>,
+    /// The same store, if it has multipart uploads.
+    s3: Option<AmazonS3>,
     bucket: String,
     /// What the credentials need.
     permissions: String,
@@ -47,9 +52,14 @@ impl Cloud {
                 Proxies::read(&|_| None, &|name| Some(config.proxy.get(name)?.reveal().to_owned())).into();
         }
         let transport = Transport(Client::new(&TokioPlatform::current(), settings));
-        let (store, permissions) = match &config.backend {
+        let mut multipart = None;
+        let (store, permissions): (Box<dyn ObjectStore>, _) = match &config.backend {
             Backend::S3(options) => (
-                s3(&bucket, options, endpoint, transport).map_err(|error| refused(&error))?,
+                Box::new(
+                    multipart
+                        .insert(s3(&bucket, options, endpoint, transport).map_err(|error| refused(&error))?)
+                        .clone(),
+                ),
                 format!(
                     "s3:GetObject and s3:PutObject on arn:aws:s3:::{bucket}/*, and s3:ListBucket on arn:aws:s3:::{bucket}"
                 ),
@@ -66,7 +76,13 @@ impl Cloud {
             }
             _ => return Err(crate::unsupported()),
         };
-        Ok(Self { store, bucket, permissions, lacks_credentials: config.backend.lacks_credentials() })
+        Ok(Self {
+            store,
+            s3: multipart,
+            bucket,
+            permissions,
+            lacks_credentials: config.backend.lacks_credentials(),
+        })
     }
 
     pub(super) async fn request(&self, path: &Path, request: &Request) -> Result<ObjectReply, CallError> {
@@ -83,9 +99,38 @@ impl Cloud {
                 };
                 self.put(path, body, mode).await
             }
+            Request::Stage { body, .. } => self.stage(path, body).await,
+            Request::Complete { upload, .. } => self.complete(path, upload).await,
             _ => return Err(crate::unsupported()),
         };
         result.map_err(|error| self.explain(request, &error))
+    }
+
+    async fn stage(&self, path: &Path, Content(bytes): &Content) -> Result<ObjectReply, Error> {
+        let Some(s3) = &self.s3 else { return Ok(ObjectReply::Missing) };
+        let mut upload = vec![within(0, s3.create_multipart(path)).await?];
+        for (index, part) in bytes.chunks(PART_BYTES).enumerate() {
+            let sent =
+                within(part.len() as u64, s3.put_part(path, &upload[0], index, bytes.slice_ref(part).into()))
+                    .await;
+            if sent.is_err() {
+                _ = within(0, s3.abort_multipart(path, &upload[0])).await;
+            }
+            upload.push(sent?.content_id);
+        }
+        Ok(ObjectReply::Staged(upload))
+    }
+
+    async fn complete(&self, path: &Path, upload: &[String]) -> Result<ObjectReply, Error> {
+        let (Some(s3), [id, parts @ ..]) = (&self.s3, upload) else { return Ok(ObjectReply::Conflict) };
+        let parts = parts.iter().map(|part| PartId { content_id: part.clone() }).collect();
+        match within(0, s3.complete_multipart(path, id, parts)).await {
+            Ok(written) => {
+                Ok(ObjectReply::Written(Version { e_tag: written.e_tag, generation: written.version }))
+            }
+            Err(Error::NotFound { .. }) => Ok(ObjectReply::Conflict),
+            Err(error) => Err(error),
+        }
     }
 
     async fn get(&self, path: &Path, bytes_max: u64) -> Result<ObjectReply, Error> {
@@ -164,7 +209,7 @@ fn s3(
     options: &S3Options,
     endpoint: Option<url::Url>,
     transport: Transport,
-) -> Result<Box<dyn ObjectStore>, Box<dyn std::error::Error>> {
+) -> Result<AmazonS3, Box<dyn std::error::Error>> {
     let mut builder = match &options.keys {
         Some((id, secret)) => {
             AmazonS3Builder::new().with_access_key_id(id.reveal()).with_secret_access_key(secret.reveal())
@@ -197,7 +242,7 @@ fn s3(
     url::Url::parse(&format!("https://{bucket}.s3.{}.amazonaws.com", options.region))?;
     let builder = builder.with_bucket_name(bucket).with_region(&options.region);
     let builder = builder.with_virtual_hosted_style_request(!options.is_path_style);
-    Ok(Box::new(builder.with_retry(no_retries()).with_http_connector(transport).build()?))
+    Ok(builder.with_retry(no_retries()).with_http_connector(transport).build()?)
 }
 
 fn gcs(config: &StoreConfig, key: Option<&str>, transport: Transport) -> Result<Box<dyn ObjectStore>, Error> {

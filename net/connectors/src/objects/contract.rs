@@ -75,6 +75,18 @@ impl Subject {
         self.conditions_decide_about_writes().await;
         self.one_of_several_concurrent_writes_wins().await;
         self.keys_are_taken_literally().await;
+        self.an_upload_is_invisible_until_it_is_completed().await;
+    }
+
+    async fn an_upload_is_invisible_until_it_is_completed(&self) {
+        let staged =
+            self.request(Request::Stage { key: "parts".into(), body: Content("text".into()) }).await.unwrap();
+        assert_eq!(self.get("parts").await, None);
+        let ObjectReply::Staged(upload) = staged else { return };
+        for _ in 0..2 {
+            self.request(Request::Complete { key: "parts".into(), upload: upload.clone() }).await.unwrap();
+            assert_eq!(self.get("parts").await.unwrap().0, "text");
+        }
     }
 
     async fn conditions_decide_about_writes(&self) {

@@ -38,6 +38,7 @@ pub(crate) async fn execute(call: &ObjectCall) -> Result<ObjectReply, CallError>
             let path = path(request.key())?;
             match store.0.get().ok_or_else(crate::unsupported)? {
                 Client::Cloud(cloud) => cloud.request(&path, request).await,
+                Client::Directory(_) if matches!(request, Request::Stage { .. }) => Ok(ObjectReply::Missing),
                 Client::Directory(directory) => Arc::clone(directory).request(path, request.clone()).await,
             }
         }
@@ -68,7 +69,7 @@ fn payload(body: &[Content]) -> PutPayload {
 }
 
 fn verb(request: &Request) -> &'static str {
-    if matches!(request, Request::Put { .. }) { "write" } else { "read" }
+    if matches!(request, Request::Get { .. }) { "read" } else { "write" }
 }
 
 /// An error and its sources.

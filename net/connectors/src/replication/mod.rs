@@ -47,6 +47,10 @@ pub(crate) async fn execute(call: &ReplicationCall) -> Result<Reply, CallError> 
     }
     let result = match call {
         ReplicationCall::Connect(target) => {
+            let target = &match crate::sql::hosts::choose(target).await {
+                Ok(chosen) => chosen,
+                Err(error) => return Ok(Reply::new(error)),
+            };
             let timed_out = |_| CallError::NotSent(format!("Cannot connect to {target}: timed out").into());
             return timeout(CONNECT_TIMEOUT, connect(target)).await.map_err(timed_out)?;
         }

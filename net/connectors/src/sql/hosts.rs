@@ -6,13 +6,26 @@ use super::{CONNECT_TIMEOUT, lost, run, within};
 
 /// The failure is temporary if that of any host is.
 pub(super) async fn connect(target: &Target) -> Result<Session, SqlError> {
+    find(target).await.map(|(session, _)| session)
+}
+
+/// The host that [`connect`] chooses now, for a replication connection.
+pub(crate) async fn choose(target: &Target) -> Result<Target, SqlError> {
+    if target.other_hosts.is_empty() {
+        Ok(target.clone())
+    } else {
+        find(target).await.map(|(_, chosen)| chosen)
+    }
+}
+
+async fn find(target: &Target) -> Result<(Session, Target), SqlError> {
     let (mut fallback, mut failures) = (None, Vec::new());
     for (host, port) in [(target.host.clone(), target.port)].into_iter().chain(target.other_hosts.clone()) {
         let mut one = target.clone();
         (one.host, one.port) = (host, port);
         match (attempt(&one).await, target.role) {
-            (Ok((session, true)), _) => return Ok(session),
-            (Ok((session, false)), Role::Preferred(_)) => _ = fallback.get_or_insert(session),
+            (Ok((session, true)), _) => return Ok((session, one)),
+            (Ok((session, false)), Role::Preferred(_)) => _ = fallback.get_or_insert((session, one)),
             (Ok(_), _) => failures.push(lost(format!("The server {one} does not match targetServerType"))),
             (Err(failure), _) => failures.push(failure),
         }

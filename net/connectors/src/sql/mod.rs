@@ -1,6 +1,6 @@
 //! SQL sessions on PostgreSQL, MySQL and MariaDB.
 
-mod hosts;
+pub(crate) mod hosts;
 pub(crate) mod mysql;
 mod mysql_rows;
 mod mysql_tls;

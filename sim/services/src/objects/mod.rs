@@ -200,6 +200,7 @@ fn vary_aiven(draw: &mut Draw, sink: &mut Config) {
 }
 
 fn vary_both(draw: &mut Draw, sink: &mut Config) {
+    vary(draw, sink, "klamm.multipart.bytes", &["1", "20", "1000000"]);
     vary(draw, sink, "klamm.rotate.idle.ms", &["100", "600", "2000"]);
     vary(draw, sink, "klamm.buffer.bytes", &["1024", "4000", "1000000"]);
     vary(draw, sink, "consumer.override.max.poll.records", &["1", "4", "500"]);

@@ -7,6 +7,7 @@ use klamm_sim_host::{CheckCode, Checker, External, Observation, Origin, Stage, c
 use klamm_wire::messages::Request;
 
 use super::server::{Server, is_refused, number};
+use super::stores::Store;
 use super::{DEAD_LETTERS, KEYS, Kind, TOPIC};
 use crate::connect::commits::Commits;
 use crate::connect::failures::Failures;
@@ -49,11 +50,20 @@ impl SinksChecker {
         self.commits.covers((number % self.partitions) as i32, number / self.partitions)
     }
 
+    /// An MQTT server takes any payload.
+    fn is_refused(&self, number: i64) -> bool {
+        is_refused(number) && self.kind != Kind::Store(Store::Mqtt)
+    }
+
     fn good_records(&self) -> impl Iterator<Item = i64> {
-        (0..self.records).filter(|number| !is_refused(*number))
+        (0..self.records).filter(|number| !self.is_refused(*number))
     }
 
     fn check_commits(&self, stage: &mut Stage) {
+        if let Kind::Store(Store::Iceberg { upserts }) = self.kind {
+            let committed = self.good_records().filter(|number| self.is_committed(*number));
+            return self.server.state().stores.check_table(stage, upserts, self.records, committed);
+        }
         let received: BTreeSet<i64> = self.server.state().received.iter().copied().collect();
         if let Some(number) =
             self.good_records().find(|number| self.is_committed(*number) && !received.contains(number))
@@ -131,14 +141,17 @@ impl Checker for SinksChecker {
         stage.compared(DELIVERY, self.good_records().count());
         stage.compared(DEAD, letters.len());
 
-        if let Some(number) = (0..self.records).find(|number| is_refused(*number) != letters.contains(number))
+        if let Some(number) =
+            (0..self.records).find(|number| self.is_refused(*number) != letters.contains(number))
         {
-            let sentence = if is_refused(number) { "was refused, and has no" } else { "is good, and has a" };
+            let sentence =
+                if self.is_refused(number) { "was refused, and has no" } else { "is good, and has a" };
             stage.violate(DEAD, TOPIC, format!("record {number} {sentence} dead letter"));
         }
         match self.kind {
             Kind::Search => self.check_documents(stage),
-            Kind::Http | Kind::Redis => self.check_order(stage),
+            Kind::Store(Store::Iceberg { .. }) => self.check_commits(stage),
+            Kind::Http | Kind::Redis | Kind::Store(_) => self.check_order(stage),
         }
     }
 }

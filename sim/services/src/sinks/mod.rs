@@ -2,6 +2,7 @@
 
 mod checker;
 mod server;
+pub(crate) mod stores;
 
 use klamm_client::producer::ProducerRecord;
 use klamm_connect::WorkerConfig;
@@ -43,25 +44,40 @@ enum Kind {
     Http,
     Search,
     Redis,
+    Store(stores::Store),
 }
 
-pub(crate) struct Sinks;
+pub(crate) struct Sinks {
+    name: &'static str,
+    description: &'static str,
+    kinds: &'static [Kind],
+    checks: &'static [CheckCode],
+    bugs: &'static [Bug],
+}
+
+pub(crate) const WEB_AND_REDIS: Sinks = Sinks {
+    name: "sinks",
+    description: "the HTTP, search and Redis sinks, with servers that are busy, refuse records and lose replies",
+    kinds: &[Kind::Http, Kind::Search, Kind::Redis],
+    checks: &[DELIVERY, DEAD, DOCUMENT, ERROR],
+    bugs: &BUGS,
+};
 
 impl Workload for Sinks {
     fn name(&self) -> &str {
-        "sinks"
+        self.name
     }
 
     fn description(&self) -> &str {
-        "the HTTP, search and Redis sinks, with servers that are busy, refuse records and lose replies"
+        self.description
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[DELIVERY, DEAD, DOCUMENT, ERROR]
+        self.checks
     }
 
     fn bugs(&self) -> &[Bug] {
-        &BUGS
+        self.bugs
     }
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
@@ -85,11 +101,7 @@ impl Workload for Sinks {
         let (is_unversioned, random) = (stage.has_bug(UNVERSIONED.name), stage.random("server", 0));
 
         let draw = stage.draw();
-        let kind = *draw.random.pick(if is_unversioned {
-            &[Kind::Search][..]
-        } else {
-            &[Kind::Http, Kind::Search, Kind::Redis]
-        });
+        let kind = *draw.random.pick(if is_unversioned { &[Kind::Search][..] } else { self.kinds });
         let (records, wishes) =
             (i64::from(draw.records(30, 90)), history(draw, sink_config(kind), duration_ms, vary));
         let mut worker = WorkerConfig::distributed(&workers::properties(draw, false), [7; 32])
@@ -97,11 +109,18 @@ impl Workload for Sinks {
         worker.runner.flaw = flaw;
 
         let (mut catalog, server) = (Catalog::default(), External::new(Server::new(random, is_unversioned)));
-        klamm_connect_sinks::classes().into_iter().for_each(|class| catalog.add(class));
+        klamm_connect_sinks::classes()
+            .into_iter()
+            .chain(stores::classes(stage))
+            .for_each(|class| catalog.add(class));
         let record = |number: i64| ProducerRecord {
             partition: Some((number % partitions) as i32),
             key: Some((number % KEYS).to_string().into()),
-            value: Some(json!({"number": number}).to_string().into()),
+            value: Some(
+                if let Kind::Store(store) = kind { store.value(number) } else { json!({"number": number}) }
+                    .to_string()
+                    .into(),
+            ),
             ..ProducerRecord::default()
         };
         let mut processes = workers::workers(stage, &worker, &catalog, &server);
@@ -115,6 +134,7 @@ impl Workload for Sinks {
 
 fn sink_config(kind: Kind) -> Config {
     let mut sink = match kind {
+        Kind::Store(store) => store.config(),
         Kind::Http => config([
             ("connector.class", "io.confluent.connect.http.HttpSinkConnector"),
             ("http.api.url", "http://server/events"),
@@ -151,6 +171,7 @@ fn vary(draw: &mut Draw, sink: &mut Config) {
         ("consumer.override.max.poll.records", size),
         ("producer.override.linger.ms", *draw.random.pick(&[0, 300, 1_500])),
     ]));
+    stores::vary(draw, sink, size);
     if sink.contains_key("http.api.url") {
         sink.extend(config([("batch.max.size", size)]));
     } else if sink.contains_key("connection.url") {

@@ -35,6 +35,7 @@ pub(super) struct Server {
     pub(super) documents: BTreeMap<String, (i64, i64)>,
     /// A record whose document has replaced a newer one.
     pub(super) regression: Option<i64>,
+    pub(super) stores: super::stores::Stores,
 }
 
 impl Server {
@@ -46,10 +47,11 @@ impl Server {
             received: Vec::new(),
             documents: BTreeMap::new(),
             regression: None,
+            stores: Default::default(),
         }
     }
 
-    fn has_trouble(&mut self) -> bool {
+    pub(super) fn has_trouble(&mut self) -> bool {
         let has_trouble = self.troubles < TROUBLES_MAX && self.random.chance(TROUBLE_CHANCE);
         self.troubles += u32::from(has_trouble);
         has_trouble
@@ -127,7 +129,14 @@ impl Model for Server {
     type Call = Call;
     type Reply = Reply;
 
+    fn is_local(call: &Call) -> bool {
+        call.get::<klamm_connect_sinks::calls::Computation>().is_some()
+    }
+
     fn execute(&mut self, _: &Origin, call: Call) -> Result<Reply, CallError> {
+        if let Some(result) = self.execute_in_store(&call) {
+            return result;
+        }
         let before = self.received.len();
         let reply = if let Some(call) = call.get::<RedisCall>() {
             Reply::new(RedisReply { connection: Payload::new(()), results: self.redis(&call.commands) })

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::binlog::Place;
 use super::database::Database;
-use super::{EXCLUDED, TABLES, topic};
+use super::{EXCLUDED, TABLES, signals, topic};
 use crate::cdc::checker::{CHANGE, TWICE, follow_changes};
 use crate::cdc::offsets::Offsets;
 use crate::cdc::topic::{Delivered, Version, versions};
@@ -28,6 +28,7 @@ type Failure = (CheckCode, String);
 #[derive(Debug)]
 pub(super) struct TablesChecker {
     is_exactly_once: bool,
+    is_incremental: bool,
     database: External<Database>,
     failures: Failures,
     offsets: Offsets,
@@ -36,10 +37,11 @@ pub(super) struct TablesChecker {
 }
 
 impl TablesChecker {
-    pub(super) fn new(is_exactly_once: bool, database: External<Database>) -> Self {
+    pub(super) fn new(is_exactly_once: bool, is_incremental: bool, database: External<Database>) -> Self {
         let (failures, offsets) = Default::default();
         Self {
             is_exactly_once,
+            is_incremental,
             database,
             failures,
             offsets,
@@ -135,6 +137,10 @@ impl TablesChecker {
             events.iter().map(|event| self.identify(stage, id, versions, event)).collect::<Result<_, _>>()?;
         stage.compared(CHANGE, events.len());
         stage.compared(TWICE, if self.is_exactly_once { events.len() } else { 0 });
+        if self.is_incremental && self.is_exactly_once {
+            stage.compared(signals::CHUNK, events.iter().filter(|event| event.is_snapshot).count());
+            signals::check_order(&events)?;
+        }
         if let Some(version) = follow_changes(versions, &events, since, self.is_exactly_once)? {
             return Err((CHANGE, format!("{version} is missing")));
         }
@@ -200,6 +206,9 @@ impl Checker for TablesChecker {
         if !self.database.state().waiting.is_empty() {
             return Some("a statement waits for a lock of the connector".into());
         }
+        if self.is_incremental && !signals::are_done(stage) {
+            return Some("an incremental snapshot has not ended".into());
+        }
         if !self.has_captured_all(stage) {
             return Some("the committed offset is before the end of the database's log".into());
         }
@@ -231,7 +240,9 @@ impl Checker for TablesChecker {
                     && versions[0].value < Some(0)
                     && versions.iter().all(|version| version.value.is_some())
             });
-            if let Some(event) = wrong_mark(&values, self.is_exactly_once && is_never_empty) {
+            if let Some(event) =
+                wrong_mark(&values, self.is_exactly_once && is_never_empty && !self.is_incremental)
+            {
                 return stage.violate(
                     CHANGE,
                     topic,

@@ -92,8 +92,13 @@ impl Model for Database {
 }
 
 /// The database at the start, and the steps with their times. The values that they write are unique, and grow.
-pub(super) fn plan(draw: &mut Draw, duration_ms: u32, is_mysql: bool) -> (Database, Vec<(u32, Step)>) {
-    let mysql = is_mysql.then(|| MySql::new(draw.random.chance(500_000)));
+pub(super) fn plan(
+    draw: &mut Draw,
+    duration_ms: u32,
+    is_mysql: bool,
+    needs_gtids: bool,
+) -> (Database, Vec<(u32, Step)>) {
+    let mysql = is_mysql.then(|| MySql::new(draw.random.chance(500_000) || needs_gtids));
     let mut database =
         Database { server: Server::new(SOURCE_HOST), mysql, waiting: VecDeque::new(), disturbances: 0 };
     let ids = draw.records(4, 20);

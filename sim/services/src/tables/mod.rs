@@ -4,6 +4,7 @@ mod binlog;
 mod checker;
 mod database;
 mod mysql;
+mod signals;
 mod types;
 
 use std::sync::Arc;
@@ -39,28 +40,38 @@ fn topic(table: &str) -> String {
     format!("db.public.{table}")
 }
 
-pub(crate) struct Tables;
+pub(crate) struct Tables {
+    pub(crate) is_incremental: bool,
+}
 
 impl Workload for Tables {
     fn name(&self) -> &str {
-        "tables"
+        if self.is_incremental { "snapshots" } else { "tables" }
     }
 
     fn description(&self) -> &str {
+        if self.is_incremental {
+            return "incremental snapshots of PostgreSQL or MySQL tables, while rows and columns change";
+        }
         "change data capture of several tables from a model of PostgreSQL or MySQL, with many column types and schema changes"
     }
 
     fn checks(&self) -> &[CheckCode] {
-        &[COLUMN, CHANGE, TWICE, ERROR]
+        if self.is_incremental {
+            &[signals::CHUNK, COLUMN, CHANGE, TWICE, ERROR]
+        } else {
+            &[COLUMN, CHANGE, TWICE, ERROR]
+        }
     }
 
     fn bugs(&self) -> &[Bug] {
-        &[RENAME_IGNORED]
+        if self.is_incremental { &signals::BUGS } else { &[RENAME_IGNORED] }
     }
 
     fn clusters(&self, draw: &mut Draw) -> Vec<Cluster> {
         let topics =
             TABLES.map(|table| Topic::new(topic(table), 1)).into_iter().chain([Topic::new(HISTORY, 1)]);
+        let topics = topics.chain(self.is_incremental.then(|| Topic::new(signals::TOPIC, 1)));
         vec![topics.chain(workers::internal_topics(draw)).fold(Cluster::new(DEFAULT_CLUSTER), Cluster::topic)]
     }
 
@@ -73,14 +84,22 @@ impl Workload for Tables {
             stage.faults_end().as_ms() as u32,
             stage.has_bug(RENAME_IGNORED.name).then_some(Flaw::RenameIgnored),
         );
+        let flaw = flaw.or(signals::FLAWS
+            .into_iter()
+            .zip(signals::BUGS)
+            .find(|(_, bug)| stage.has_bug(bug.name))
+            .map(|(flaw, _)| flaw));
         let draw = stage.draw();
         let (is_mysql, is_exactly_once) =
             (draw.random.chance(600_000) && flaw.is_none(), draw.random.chance(600_000));
 
         let mut source = if is_mysql { mysql_config(draw) } else { cdc::source_config(is_exactly_once) };
         source.extend(config([("table.exclude.list", format!("public.{}", TABLES[EXCLUDED]))]));
+        if self.is_incremental {
+            source.extend(signals::source_config(draw));
+        }
         let source = history(draw, source, duration_ms, cdc::vary_source);
-        let (database, script) = database::plan(draw, duration_ms, is_mysql);
+        let (database, script) = database::plan(draw, duration_ms, is_mysql, self.is_incremental);
         let database = External::new(database);
 
         let mut properties = workers::properties(draw, is_exactly_once);
@@ -93,7 +112,8 @@ impl Workload for Tables {
 
         let mut processes = workers::workers(stage, &worker, &catalog, &database);
         processes.extend([operator::operator(source), clients::process(script, &database)]);
-        host(stage, processes, TablesChecker::new(is_exactly_once, database))
+        processes.extend(self.is_incremental.then(|| signals::process(stage)));
+        host(stage, processes, TablesChecker::new(is_exactly_once, self.is_incremental, database))
     }
 }
 

@@ -117,6 +117,7 @@ impl MySql {
             "SAVEPOINT snapshot" | "SHOW REPLICAS" => {}
             _ if sql.starts_with("SET SESSION") => {}
             _ if sql.starts_with("SELECT 1 FROM") => connection.table = Some(named(tables, sql)),
+            _ if sql.contains("klamm_key_0") => return tables.chunk(sql),
             _ => return Ok(self.show(tables, sql)),
         }
         Ok(Rows::default())

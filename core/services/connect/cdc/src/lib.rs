@@ -12,7 +12,14 @@ use std::sync::Arc;
 
 use klamm_connect_api::ConnectorClass;
 
+#[doc(hidden)]
+pub use debezium::documents;
+
 /// The connector classes of this crate.
 pub fn classes() -> Vec<Arc<dyn ConnectorClass>> {
-    vec![Arc::new(postgres::PostgresConnector::default()), Arc::new(mysql::MySqlConnector)]
+    vec![
+        Arc::new(postgres::PostgresConnector::default()),
+        Arc::new(mysql::MySqlConnector),
+        Arc::new(mysql::MariaDbConnector),
+    ]
 }

@@ -51,6 +51,19 @@ impl Target {
         target.set_properties(properties.iter().copied().chain(own))?;
         Ok(target)
     }
+
+    /// If `hosts` is a list such as `a,b:5433`, connects to the one that accepts writes. The present port is their default.
+    #[doc(hidden)]
+    pub fn follow_primary(&mut self, hosts: &str) -> Result<(), &'static str> {
+        if hosts.contains(',') {
+            let complete = |address: &str| {
+                host_and_port(address.trim()).map(|(host, port)| (host.to_owned(), port.unwrap_or(self.port)))
+            };
+            self.other_hosts = hosts.split(',').map(complete).collect::<Result<_, _>>()?;
+            ((self.host, self.port), self.role) = (self.other_hosts.remove(0), crate::Role::Only(true));
+        }
+        Ok(())
+    }
 }
 
 fn host_and_port(address: &str) -> Result<(&str, Option<u16>), &'static str> {

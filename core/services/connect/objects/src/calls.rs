@@ -49,12 +49,21 @@ pub enum Request {
         /// What the store must contain before.
         condition: Condition,
     },
+    /// Sends the parts of a multipart upload, which stays invisible. Replies with `Staged`, or `Missing` if the store has no such uploads.
+    #[doc(hidden)]
+    Stage { key: Str, body: Content },
+    /// Completes an upload, and replaces the object. Replies with `Written`, or with `Conflict` if the upload does not exist any more.
+    #[doc(hidden)]
+    Complete { key: Str, upload: Vec<String> },
 }
 
 impl Request {
     /// The object that the request is about.
     pub fn key(&self) -> &Str {
-        let (Self::Get { key, .. } | Self::Put { key, .. }) = self;
+        let (Self::Get { key, .. }
+        | Self::Put { key, .. }
+        | Self::Stage { key, .. }
+        | Self::Complete { key, .. }) = self;
         key
     }
 }
@@ -111,6 +120,9 @@ pub enum ObjectReply {
     Conflict,
     /// The encoded files.
     Encoded(Objects),
+    /// The id of an upload, and those of its parts.
+    #[doc(hidden)]
+    Staged(Vec<String>),
 }
 
 /// The content of a reply.

@@ -13,6 +13,7 @@ use crate::calls::{Condition, Content, ObjectCall, ObjectReply, Request, Store, 
 pub struct Bucket {
     objects: BTreeMap<Str, (Bytes, Version)>,
     writes: u64,
+    uploads: BTreeMap<Vec<String>, Content>,
 }
 
 impl Bucket {
@@ -35,6 +36,19 @@ impl Bucket {
 
     fn request(&mut self, request: &Request) -> ObjectReply {
         match (request, self.objects.get(request.key())) {
+            (Request::Stage { body, .. }, _) => {
+                self.writes += 1;
+                self.uploads.insert(vec![self.writes.to_string()], body.clone());
+                ObjectReply::Staged(vec![self.writes.to_string()])
+            }
+            (Request::Complete { key, upload }, _) => match self.uploads.remove(upload) {
+                Some(body) => self.request(&Request::Put {
+                    key: key.clone(),
+                    body: vec![body],
+                    condition: Condition::Always,
+                }),
+                None => ObjectReply::Conflict,
+            },
             (Request::Get { .. }, None) => ObjectReply::Missing,
             (Request::Get { bytes_max, .. }, Some((bytes, _))) if bytes.len() as u64 > *bytes_max => {
                 ObjectReply::TooLarge

@@ -40,6 +40,28 @@ pub struct HttpCall {
     pub headers: HeaderMap,
     /// The body.
     pub body: Bytes,
+    #[doc(hidden)]
+    pub signature: Option<Arc<Signature>>,
+}
+
+/// The keys for AWS Signature Version 4.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Signature {
+    pub service: String,
+    pub region: String,
+    pub keys: [klamm_common::config::SecretText; 2],
+}
+
+/// A pure function that is too slow for the worker's thread. It replies with its result.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Computation(pub Arc<dyn Fn() -> Payload + Send + Sync>);
+
+impl fmt::Debug for Computation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Computation")
+    }
 }
 
 /// URLs, headers and bodies may hold secrets.

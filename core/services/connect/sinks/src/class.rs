@@ -10,17 +10,18 @@ use klamm_connect_api::{
 use klamm_connect_builtin::Fixed;
 
 use crate::destination::Destination;
+use crate::flaw::Flaw;
 use crate::task::BatchTask;
 
 /// The keys of one of the original connectors. A pattern is a key, or a prefix that ends with a dot.
 #[derive(Debug)]
-pub(crate) struct Dialect<D> {
-    pub(crate) definition: fn() -> ConfigDef,
-    pub(crate) open: fn(&Config, &Access) -> Result<D, ConfigError>,
+pub struct Dialect<D> {
+    pub definition: fn() -> ConfigDef,
+    pub open: fn(&Config, &Access) -> Result<D, ConfigError>,
     /// Patterns of undefined keys that are read, or only tune the original.
-    pub(crate) accepted: &'static [&'static str],
+    pub accepted: &'static [&'static str],
     /// Patterns of keys that would change the data or the security, each with its harmless value.
-    pub(crate) refused: &'static [(&'static str, &'static str)],
+    pub refused: &'static [(&'static str, &'static str)],
 }
 
 #[derive(Debug)]
@@ -28,14 +29,54 @@ struct Class<D: 'static> {
     name: &'static str,
     task_class: String,
     dialect: &'static Dialect<D>,
+    flaw: Option<Flaw>,
 }
 
-pub(crate) fn class<D: Destination>(
+/// A valid configuration, which can probe its server and become a task.
+pub trait Configured: Probe + 'static {
+    const TYPE: ConnectorType;
+    /// For a source.
+    const IS_EXACTLY_ONCE: bool = false;
+
+    fn tasks_max(_config: &Config) -> u32 {
+        if Self::TYPE == ConnectorType::Sink { u32::MAX } else { 1 }
+    }
+
+    fn task(self, cx: &mut Cx<'_>, context: &TaskContext, flaw: Option<Flaw>) -> Result<Task, Error>;
+}
+
+impl<D: Destination> Configured for D {
+    const TYPE: ConnectorType = ConnectorType::Sink;
+
+    fn task(mut self, cx: &mut Cx<'_>, context: &TaskContext, flaw: Option<Flaw>) -> Result<Task, Error> {
+        self.start(cx, &context.id, flaw);
+        let mut task = BatchTask::new(context.id.to_string().into(), self, tolerates_errors(&context.config));
+        task.flaw = flaw;
+        Ok(Task::Sink(Box::new(task)))
+    }
+}
+
+pub fn tolerates_errors(config: &Config) -> bool {
+    config.get("errors.tolerance").is_some_and(|tolerance| tolerance.trim().eq_ignore_ascii_case("all"))
+}
+
+pub(crate) fn class<D: Configured>(
     name: &'static str,
     dialect: &'static Dialect<D>,
 ) -> Arc<dyn ConnectorClass> {
-    let task_class = format!("{}Task", name.trim_end_matches("Connector"));
-    Arc::new(Class { name, task_class, dialect })
+    class_with(name, dialect, None)
+}
+
+pub fn class_with<D: Configured>(
+    name: &'static str,
+    dialect: &'static Dialect<D>,
+    flaw: Option<Flaw>,
+) -> Arc<dyn ConnectorClass> {
+    let task_class = format!(
+        "{}Task",
+        if name.starts_with("io.debezium.") { name } else { name.trim_end_matches("Connector") }
+    );
+    Arc::new(Class { name, task_class, dialect, flaw })
 }
 
 fn matches(pattern: &str, key: &str) -> bool {
@@ -56,7 +97,7 @@ impl<D> Class<D> {
     }
 }
 
-impl<D: Destination> ConnectorClass for Class<D> {
+impl<D: Configured> ConnectorClass for Class<D> {
     fn name(&self) -> &str {
         self.name
     }
@@ -66,7 +107,11 @@ impl<D: Destination> ConnectorClass for Class<D> {
     }
 
     fn connector_type(&self) -> ConnectorType {
-        ConnectorType::Sink
+        D::TYPE
+    }
+
+    fn supports_exactly_once(&self, _: &Config) -> bool {
+        D::IS_EXACTLY_ONCE
     }
 
     fn definition(&self) -> ConfigDef {
@@ -103,13 +148,10 @@ impl<D: Destination> ConnectorClass for Class<D> {
         config: &Config,
         tasks_max: u32,
     ) -> Result<Box<dyn Connector>, Error> {
-        Ok(Fixed::copies(config, tasks_max))
+        Ok(Fixed::copies(config, tasks_max.min(D::tasks_max(config))))
     }
 
-    fn task(&self, _: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error> {
-        let destination = self.open(&context.config, &context.access)?;
-        let tolerance = context.config.get("errors.tolerance");
-        let tolerates_errors = tolerance.is_some_and(|it| it.trim().eq_ignore_ascii_case("all"));
-        Ok(Task::Sink(Box::new(BatchTask::new(context.id.to_string().into(), destination, tolerates_errors))))
+    fn task(&self, cx: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error> {
+        self.open(&context.config, &context.access)?.task(cx, &context, self.flaw)
     }
 }

@@ -2,15 +2,23 @@
 
 use std::fmt::Debug;
 
-use klamm_connect_api::remote::Probe;
-use klamm_connect_api::{Call, Error, Reply, SinkRecord};
+use klamm_connect_api::remote::{Probe, ProbeStep};
+use klamm_connect_api::{Call, Cx, Error, Reply, SinkRecord, TaskId};
 use klamm_service::CallError;
 
-pub(crate) trait Destination: Probe + Clone + 'static {
+use crate::flaw::Flaw;
+
+pub trait Destination: Probe + Clone + 'static {
     /// An encoded record. It is cheap to clone.
     type Item: Clone + Debug + Send;
 
     fn limits(&self) -> Limits;
+
+    /// Called once, when it becomes a task.
+    fn start(&mut self, _cx: &mut Cx<'_>, _task: &TaskId, _flaw: Option<Flaw>) {}
+
+    /// Called before the records of each delivery are encoded.
+    fn set_time(&mut self, _wall_ms: i64) {}
 
     /// The item and its size, or the verdict on a record that is not sent.
     fn encode(&mut self, record: &SinkRecord) -> Result<(Self::Item, usize), Verdict>;
@@ -27,18 +35,18 @@ pub(crate) trait Destination: Probe + Clone + 'static {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
-    pub(crate) batch_records: usize,
+pub struct Limits {
+    pub batch_records: usize,
     /// A batch ends with the record that reaches this size.
-    pub(crate) batch_bytes: usize,
-    pub(crate) linger_ms: u32,
-    pub(crate) retries: u32,
-    pub(crate) backoff_ms: u32,
+    pub batch_bytes: usize,
+    pub linger_ms: u32,
+    pub retries: u32,
+    pub backoff_ms: u32,
 }
 
 /// What has become of one record.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     Done,
     /// The server has no capacity for it now.
     Again(String),
@@ -57,14 +65,14 @@ impl From<Error> for Verdict {
 }
 
 impl Verdict {
-    pub(crate) fn skipped_if(is_skipped: bool, error: Error) -> Self {
+    pub fn skipped_if(is_skipped: bool, error: Error) -> Self {
         if is_skipped { Self::Skipped(error) } else { Self::Rejected(error) }
     }
 }
 
 /// Why a whole call has failed.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Trouble {
+pub enum Trouble {
     /// The server is down or overloaded. The call is repeated without a limit, and not before the delay that the server asks for.
     Unavailable {
         reason: String,
@@ -80,11 +88,11 @@ pub(crate) enum Trouble {
 }
 
 impl Trouble {
-    pub(crate) fn unavailable(reason: impl Into<String>) -> Self {
+    pub fn unavailable(reason: impl Into<String>) -> Self {
         Self::Unavailable { reason: reason.into(), delay_ms: 0 }
     }
 
-    pub(crate) fn into_reason(self) -> String {
+    pub fn into_reason(self) -> String {
         match self {
             Self::Unavailable { reason, .. }
             | Self::Failed(reason, _)
@@ -97,7 +105,7 @@ impl Trouble {
 }
 
 /// The content of a reply.
-pub(crate) fn content<T: Clone + 'static>(reply: Result<Reply, CallError>) -> Result<T, Trouble> {
+pub fn content<T: Clone + 'static>(reply: Result<Reply, CallError>) -> Result<T, Trouble> {
     match reply {
         Ok(reply) => {
             reply.get().cloned().ok_or_else(|| Trouble::Fatal("A call has a reply of the wrong type".into()))
@@ -107,4 +115,15 @@ pub(crate) fn content<T: Clone + 'static>(reply: Result<Reply, CallError>) -> Re
         Err(CallError::Unknown(reason)) => Err(Trouble::Failed(reason.to_string(), None)),
         Err(other) => Err(Trouble::Failed(other.to_string(), None)),
     }
+}
+
+/// The end of a probe whose problem concerns this key.
+pub fn probed<T>(key: &str, result: Result<T, Trouble>) -> ProbeStep {
+    ProbeStep::Done(
+        result
+            .err()
+            .map(|trouble| klamm_connect_api::ConfigError::new(key, trouble.into_reason()))
+            .into_iter()
+            .collect(),
+    )
 }

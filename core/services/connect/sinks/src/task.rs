@@ -9,6 +9,7 @@ use klamm_connect_api::{Cx, Error, Input, Machine, Reply, SinkProgress, SinkReco
 use klamm_service::{Backoff, CallError, CallId, Event, Metrics, Str, Timestamp};
 
 use crate::destination::{Destination, Limits, Trouble, Verdict};
+use crate::flaw::Flaw;
 
 /// The task takes no more records while this much waits, beyond one full batch.
 const QUEUE_BYTES: usize = 4 << 20;
@@ -54,6 +55,7 @@ pub(crate) struct BatchTask<D: Destination> {
     skipped_count: u64,
     outdated_count: u64,
     progress: SinkProgress,
+    pub(crate) flaw: Option<Flaw>,
 }
 
 impl<D: Destination> BatchTask<D> {
@@ -77,6 +79,7 @@ impl<D: Destination> BatchTask<D> {
             skipped_count: 0,
             outdated_count: 0,
             progress: SinkProgress::default(),
+            flaw: None,
         }
     }
 
@@ -141,6 +144,10 @@ impl<D: Destination> BatchTask<D> {
         flight: &Flight<D::Item>,
         reply: Result<Reply, CallError>,
     ) -> Result<(), Error> {
+        if matches!(reply, Err(CallError::Unknown(_))) && Flaw::UnknownAsWritten.is_on(self.flaw) {
+            self.settle(cx, flight, vec![Verdict::Done; flight.items.len()]);
+            return Ok(());
+        }
         let refusal = match self.destination.response(&flight.items, reply) {
             Ok(verdicts) => {
                 self.batch_records = (2 * self.batch_records).min(self.limits.batch_records);
@@ -255,6 +262,7 @@ impl<D: Destination> SinkTask for BatchTask<D> {
         if self.queue.is_empty() {
             self.linger_until = cx.now.monotonic.after_ms(self.limits.linger_ms.into());
         }
+        self.destination.set_time(cx.now.wall_ms);
         for record in records {
             let encoded = self.destination.encode(&record);
             let bytes = ENTRY_BYTES + encoded.as_ref().map_or(0, |(_, bytes)| *bytes);

@@ -5,7 +5,7 @@ use klamm_connect_api::{Data, Error, Field, Kind, Schema, Value};
 use klamm_connect_transforms::{PlainJson, java};
 
 /// Strings and bytes as they are.
-pub(crate) fn raw(value: &Value) -> Option<Bytes> {
+pub fn raw(value: &Value) -> Option<Bytes> {
     match value {
         Value::String(text) => Some(Bytes::copy_from_slice(text.as_bytes())),
         Value::Bytes(bytes) => Some(bytes.clone()),
@@ -14,18 +14,18 @@ pub(crate) fn raw(value: &Value) -> Option<Bytes> {
 }
 
 /// Strings and bytes as they are, and other values as Java prints them.
-pub(crate) fn text(data: &Data) -> Result<Bytes, Error> {
+pub fn text(data: &Data) -> Result<Bytes, Error> {
     raw(&data.value).map_or_else(|| java::to_string(data).map(Bytes::from), Ok)
 }
 
-pub(crate) fn json(data: &Data, replaces_null: bool) -> Result<Bytes, Error> {
+pub fn json(data: &Data, replaces_null: bool) -> Result<Bytes, Error> {
     let mut out = Vec::new();
     PlainJson::new(false).replaces_null(replaces_null).write(&mut out, data)?;
     Ok(out.into())
 }
 
 /// The fields of a struct or the entries of a map, by name.
-pub(crate) fn fields(data: &Data) -> Result<Vec<(Bytes, Data)>, Error> {
+pub fn fields(data: &Data) -> Result<Vec<(Bytes, Data)>, Error> {
     let schema = data.schema.as_ref();
     match (&data.value, schema.map(Schema::kind)) {
         (Value::Struct(values), Some(Kind::Struct(fields))) => {

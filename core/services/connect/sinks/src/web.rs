@@ -11,7 +11,7 @@ use klamm_service::http::header::RETRY_AFTER;
 use klamm_service::http::{HeaderMap, HeaderValue, Method, Uri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
-use crate::calls::{HttpCall, HttpOptions, HttpReply};
+use crate::calls::{HttpCall, HttpOptions, HttpReply, Signature};
 use crate::destination::{self, Trouble};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -19,23 +19,36 @@ const EXCERPT_BYTES: usize = 500;
 const RETRY_AFTER_SECONDS_MAX: u32 = 600;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Session {
+pub struct Session {
     options: Arc<HttpOptions>,
     client: Option<Payload>,
+    pub signature: Option<Arc<Signature>>,
 }
 
 impl Session {
-    pub(crate) fn new(options: HttpOptions) -> Self {
-        Self { options: Arc::new(options), client: None }
+    pub fn new(options: HttpOptions) -> Self {
+        Self { options: Arc::new(options), client: None, signature: None }
     }
 
-    pub(crate) fn call(&self, method: Method, url: Uri, headers: HeaderMap, body: impl Into<Bytes>) -> Call {
+    pub fn with_tls(tls: klamm_connect_api::remote::Tls, timeout_ms: u32) -> Self {
+        Self::new(HttpOptions { tls, connect_timeout_ms: timeout_ms, read_timeout_ms: timeout_ms })
+    }
+
+    pub fn call(&self, method: Method, url: Uri, headers: HeaderMap, body: impl Into<Bytes>) -> Call {
         let (options, client) = (self.options.clone(), self.client.clone());
-        Call::new(HttpCall { options, client, method, url, headers, body: body.into() })
+        Call::new(HttpCall {
+            options,
+            client,
+            method,
+            url,
+            headers,
+            body: body.into(),
+            signature: self.signature.clone(),
+        })
     }
 
     /// The response, unless there is none or its status is 429 or 503.
-    pub(crate) fn response(&mut self, reply: Result<Reply, CallError>) -> Result<HttpReply, Trouble> {
+    pub fn response(&mut self, reply: Result<Reply, CallError>) -> Result<HttpReply, Trouble> {
         let response: HttpReply = destination::content(reply)?;
         self.client = Some(response.client.clone());
         if !matches!(response.status.as_u16(), 429 | 503) {
@@ -47,17 +60,17 @@ impl Session {
     }
 }
 
-pub(crate) fn describe(response: &HttpReply) -> String {
+pub fn describe(response: &HttpReply) -> String {
     let excerpt = String::from_utf8_lossy(&response.body[..response.body.len().min(EXCERPT_BYTES)]);
     format!("The server has responded with {}: {}", response.status, excerpt.trim())
 }
 
 /// For a segment of a path, or a value in a query or form.
-pub(crate) fn encoded(bytes: &[u8]) -> String {
+pub fn encoded(bytes: &[u8]) -> String {
     percent_encode(bytes, RESERVED).to_string()
 }
 
-pub(crate) fn url(key: &str, text: &str) -> Result<Uri, ConfigError> {
+pub fn url(key: &str, text: &str) -> Result<Uri, ConfigError> {
     let invalid = |reason: &str| ConfigError::new(key, format!("The value of {key} {reason}"));
     let url = text.parse::<Uri>().ok().filter(|url| matches!(url.scheme_str(), Some("http" | "https")));
     match url {
@@ -70,14 +83,24 @@ pub(crate) fn url(key: &str, text: &str) -> Result<Uri, ConfigError> {
 }
 
 /// A header value that `Debug` does not show.
-pub(crate) fn secret(key: &str, text: &str) -> Result<HeaderValue, ConfigError> {
+pub fn secret(key: &str, text: &str) -> Result<HeaderValue, ConfigError> {
     let mut value = HeaderValue::from_str(text)
         .map_err(|_| ConfigError::new(key, format!("The value of {key} cannot be sent in an HTTP header")))?;
     value.set_sensitive(true);
     Ok(value)
 }
 
-pub(crate) fn basic(user: &str, password: &str) -> HeaderValue {
+pub fn basic(user: &str, password: &str) -> HeaderValue {
     secret("", &format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))))
         .expect("Base64 is valid in a header")
+}
+
+/// A response of a server's model.
+pub fn reply(status: u16, body: impl Into<Bytes>) -> HttpReply {
+    HttpReply {
+        client: Payload::new(()),
+        status: status.try_into().expect("a status has three digits"),
+        headers: HeaderMap::new(),
+        body: body.into(),
+    }
 }

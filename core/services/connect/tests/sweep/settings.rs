@@ -35,7 +35,21 @@ const CLIENT_KEYS: &str = "producer.batch.size producer.linger.ms producer.max.r
     consumer.heartbeat.interval.ms consumer.max.poll.interval.ms consumer.max.poll.records consumer.fetch.min.bytes \
     consumer.fetch.max.bytes consumer.fetch.max.wait.ms consumer.max.partition.fetch.bytes admin.default.api.timeout.ms";
 /// A part of the name of a class, and the keys that it requires.
-const BASES: [(&str, &str); 14] = [
+const BASES: [(&str, &str); 20] = [
+    ("ClickHouse", "hostname=127.0.0.1"),
+    (
+        "Iceberg",
+        "iceberg.tables=a.b iceberg.catalog.uri=http://127.0.0.1:1 iceberg.catalog.s3.endpoint=http://127.0.0.1:1 \
+         iceberg.catalog.s3.access-key-id=a iceberg.catalog.s3.secret-access-key=b",
+    ),
+    (
+        "MariaDb",
+        "database.hostname=127.0.0.1 database.user=u database.server.id=1 topic.prefix=p \
+         schema.history.internal.kafka.bootstrap.servers=127.0.0.1:1 schema.history.internal.kafka.topic=h",
+    ),
+    ("com.mongodb", "connection.uri=mongodb://127.0.0.1:1 database=d"),
+    ("MongoDbConnector", "mongodb.connection.string=mongodb://127.0.0.1:1 topic.prefix=p"),
+    ("Mqtt", "mqtt.server.uri=tcp://127.0.0.1:1 mqtt.topics=t"),
     ("FileStream", "file=/data/f topic=t"),
     ("Datagen", "kafka.topic=t quickstart=users"),
     (
@@ -115,6 +129,10 @@ fn catalog() -> Catalog {
         klamm_connect_jdbc::classes(),
         klamm_connect_objects::classes(),
         klamm_connect_sinks::classes(),
+        klamm_connect_clickhouse::classes(None),
+        klamm_connect_iceberg::classes(None),
+        klamm_connect_mongodb::classes(None),
+        klamm_connect_mqtt::classes(None),
     ];
     let mut catalog = Catalog::default();
     classes.into_iter().flatten().for_each(|class| catalog.add(class));

@@ -33,4 +33,6 @@ pub use converter::{Converters, DEFAULT_REGISTRY, Encoded, PlainJson, with_defau
 pub use failure::{Failure, Stage};
 pub use plugin::{Plugin, PluginType};
 pub use transform::debezium::NameAdjustment;
+#[doc(hidden)]
+pub use transform::debezium::extended_json;
 pub use validation::{check, definition, warnings};

@@ -67,7 +67,7 @@ impl Plugin {
 
     /// Whether this is a converter that needs a schema registry.
     pub fn uses_registry(&self) -> bool {
-        self.name.starts_with("io.confluent.connect.")
+        self.name.starts_with("io.confluent.connect.") || self.name.starts_with("io.apicurio.")
     }
 
     /// The keys, without a prefix.

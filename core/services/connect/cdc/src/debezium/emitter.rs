@@ -188,6 +188,21 @@ impl Emitter {
         self.emit(table, draft, source, now_ms, into);
     }
 
+    /// Appends a row of an incremental snapshot, which belongs to no transaction.
+    pub(crate) fn read_incrementally(
+        &mut self,
+        table: &Table,
+        row: Vec<Value>,
+        mut source: Vec<Value>,
+        now_ms: i64,
+        into: &mut Vec<SourceRecord>,
+    ) {
+        let transaction = self.transaction.take();
+        source[SNAPSHOT_FIELD[1]] = "incremental".into();
+        self.change(table, Change::Read(row), source, now_ms, into);
+        self.transaction = transaction;
+    }
+
     fn emit(
         &mut self,
         table: &Table,

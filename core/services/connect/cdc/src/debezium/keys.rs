@@ -2,9 +2,11 @@
 
 use klamm_connect_api::{Config, ConfigDef, ConfigError, ConfigKey, ConfigType, Importance, Validator};
 use klamm_connect_transforms::NameAdjustment;
+use klamm_service::config::Typed as _;
 use klamm_service::config::keys::{choice, flag, number, text};
 
 use super::failures::{CONVERTING, PROCESSING};
+use super::incremental::SignalSettings;
 use super::{Flavor, names};
 
 /// The old name of a key, and its present one.
@@ -36,8 +38,7 @@ const REPLACED: &[([&str; 2], [&str; 2])] = &[
 const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("converters", &[]),
     ("post.processors", &[]),
-    ("signal.data.collection", &[]),
-    ("signal.enabled.channels", &["source"]),
+    ("signal.enabled.channels", &["source", "kafka", "jmx"]),
     ("notification.enabled.channels", &["log", "jmx"]),
     ("sourceinfo.struct.maker", &[]),
     ("source.struct.version", &["v2"]),
@@ -58,7 +59,8 @@ const WITHOUT_EFFECT: &[&str] = &[
     "connect.timeout.ms",
     "custom.metric.tags",
     "executor.shutdown.timeout.ms",
-    "incremental.snapshot.chunk.size",
+    "incremental.snapshot.allow.schema.changes",
+    "incremental.snapshot.watermarking.strategy",
     "max.batch.size",
     "max.queue.size",
     "max.queue.size.in.bytes",
@@ -69,6 +71,9 @@ const WITHOUT_EFFECT: &[&str] = &[
     "schema.history.internal.kafka.recovery.poll.interval.ms",
     "schema.history.internal.skip.unparseable.ddl",
     "schema.refresh.mode",
+    "signal.kafka.groupId",
+    "signal.kafka.poll.timeout.ms",
+    "signal.poll.interval.ms",
     "slot.max.retries",
     "slot.retry.delay.ms",
     "snapshot.delay.ms",
@@ -114,6 +119,7 @@ pub(crate) fn definition(flavor: Flavor) -> ConfigDef {
     let definition = group(ConfigDef::default(), "Connection", connection(flavor));
     let definition = group(definition, "Filters", filters(flavor));
     let definition = group(definition, "Snapshot", snapshot());
+    let definition = group(definition, "Signals", SignalSettings::definition().keys().to_vec());
     group(group(definition, "Events", events()), "Types", types())
 }
 
@@ -256,7 +262,8 @@ fn check_operations(list: &str) -> Result<(), String> {
 
 /// For `ConnectorClass::accepts`.
 pub(crate) fn accepts(key: &str) -> bool {
-    let prefixes = ["column.mask.", "column.truncate.to.", "snapshot.select.statement.overrides."];
+    let prefixes =
+        ["signal.consumer.", "column.mask.", "column.truncate.to.", "snapshot.select.statement.overrides."];
     present_name(key).is_some()
         || prefixes.iter().any(|prefix| key.starts_with(prefix))
         || REPLACED.iter().any(|([old, _], _)| *old == key)

@@ -4,9 +4,12 @@
 //! rows to an [`Emitter`]. Emitted records have no offset: the connector sets one on the last record of each poll.
 
 mod calendar;
+#[doc(hidden)]
+pub mod documents;
 mod emitter;
 mod failures;
 mod filter;
+pub(crate) mod incremental;
 pub(crate) mod keys;
 mod mapper;
 mod names;

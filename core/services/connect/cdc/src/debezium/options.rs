@@ -10,10 +10,11 @@ use klamm_service::Backoff;
 use klamm_wire::Str;
 
 use super::filter::{Filter, Patterns};
+use super::incremental::SignalSettings;
 use super::mapper::Mappers;
 use super::table::TableId;
 use super::types::{BinaryMode, DecimalMode, TimeMode};
-use super::{Flavor, keys};
+use super::{Flavor, keys, names};
 
 const FIRST_RECONNECT_MS: u32 = 100;
 
@@ -46,6 +47,7 @@ pub(crate) struct Options {
     pub(crate) time: TimeMode,
     pub(crate) binary: BinaryMode,
     pub(crate) placeholder: Placeholder,
+    pub(crate) signals: SignalSettings,
     pub(super) namespaces: Filter,
     pub(super) tables: Filter,
     pub(super) columns: Filter,
@@ -82,6 +84,7 @@ impl Options {
             time: TimeMode::of(&settings),
             binary: BinaryMode::of(&settings),
             placeholder: Placeholder::of(&config)?,
+            signals: SignalSettings::parse(&config)?,
             namespaces: Filter::of(&settings, flavor.namespace)?,
             tables: Filter::of(&settings, "table")?,
             columns: Filter::of(&settings, "column")?,
@@ -108,7 +111,14 @@ impl Options {
 
     /// Whether the filters admit a table. The connector leaves out the server's own tables.
     pub(crate) fn captures(&self, table: &TableId) -> Result<bool, Error> {
-        Ok(self.namespaces.admits(&table.namespace)? && self.tables.admits(&table.to_string())?)
+        Ok(self.signals.is_table(table)
+            || self.namespaces.admits(&table.namespace)? && self.tables.admits(&table.to_string())?)
+    }
+
+    /// The topic of a table's change events.
+    pub(crate) fn topic(&self, table: &TableId) -> Str {
+        let delimiter = self.settings.text("topic.delimiter").unwrap_or_default();
+        names::topic(&[&*self.prefix, &table.namespace, &table.name].join(delimiter))
     }
 
     /// Whether a snapshot reads a captured table.

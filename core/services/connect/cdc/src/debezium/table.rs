@@ -7,10 +7,10 @@ use klamm_connect_api::{Data, Error, Field, Kind, Schema, Value};
 use klamm_connect_database::Placeholder;
 use klamm_wire::Str;
 
+use super::emitter;
 use super::failures::CONVERTING;
 use super::mapper::Mapper;
 use super::options::Options;
-use super::{emitter, names};
 
 /// The qualified name of a table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,7 +75,9 @@ impl Table {
         let (mut fields, mut in_value, mut mappers) = (Vec::new(), Vec::new(), Vec::new());
         let mut omissions = Vec::new();
         for (index, column) in columns.iter().enumerate() {
-            in_value.push(options.columns.admits(&format!("{id}.{}", column.name))?);
+            in_value.push(
+                options.signals.is_table(&id) || options.columns.admits(&format!("{id}.{}", column.name))?,
+            );
             if let (Err(reason), true, false) =
                 (&column.schema, in_value[index], options.settings.is(CONVERTING, "fail"))
             {
@@ -93,8 +95,7 @@ impl Table {
             .iter()
             .map(|index| field(options, &id, &columns[*index]))
             .collect::<Result<_, _>>()?;
-        let delimiter = options.settings.text("topic.delimiter").unwrap_or_default();
-        let topic = names::topic(&[&*options.prefix, &id.namespace, &id.name].join(delimiter));
+        let topic = options.topic(&id);
         let name = |suffix: &str| Some(options.schema_names.schema_name(&format!("{topic}.{suffix}")).into());
         let value = structure(&id, fields)?.with_optional(true).with_name(name("Value"));
         Ok(Self {

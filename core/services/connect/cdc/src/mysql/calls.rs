@@ -15,6 +15,9 @@ use super::gtid::GtidSet;
 pub enum BinlogCall {
     /// Connects as the replica with this server id, and replies with a [`Binlog`].
     Open(Box<Target>, u32, BinlogStart),
+    /// The same for MariaDB. A GTID position such as `0-1-57` takes the place of the start.
+    #[doc(hidden)]
+    OpenMariaDb(Box<Target>, u32, BinlogStart, Option<String>),
     /// Waits for the next events, and replies with [`BinlogEvents`] of a bounded size. An idle server sends heartbeat events.
     Read(Binlog),
 }

@@ -7,7 +7,7 @@ use klamm_connect_database::{Column, Dialect, Row, TableName};
 use mysql_common::binlog::events::{OptionalMetadataField, TableMapEvent};
 
 use super::cells::{Cell, Layout};
-use super::definition::{DataType, TableDefinition, is_same_name};
+use super::definition::{ColumnDefinition, DataType, TableDefinition, is_same_name};
 use super::events::{RowsEvent, bit, malformed};
 use super::output::Output;
 use super::values::Codec;
@@ -22,8 +22,20 @@ pub(super) struct Captured {
 
 impl Captured {
     pub(super) fn new(out: &Output, id: &TableId, definition: &TableDefinition) -> Result<Self, Error> {
-        let codecs: Vec<_> =
-            definition.columns.iter().map(|column| Codec::new(column, out.setup.modes)).collect();
+        let codec = |column: &ColumnDefinition| match column.kind {
+            // In MariaDB, JSON is another name for LONGTEXT.
+            DataType::Json if out.is_mariadb => Codec::new(
+                &ColumnDefinition {
+                    kind: DataType::Text,
+                    spelling: "LONGTEXT",
+                    charset: Some("utf8mb4".into()),
+                    ..column.clone()
+                },
+                out.setup.modes,
+            ),
+            _ => Codec::new(column, out.setup.modes),
+        };
+        let codecs: Vec<_> = definition.columns.iter().map(codec).collect();
         let columns: Vec<_> = codecs.iter().map(Codec::describe).collect();
         let table = Table::new(&out.setup.options, id.clone(), &columns, &definition.key, &out.source)?;
         let columns =

@@ -51,6 +51,10 @@ impl Catalog {
         self.tables.contains_key(id)
     }
 
+    pub(super) fn ids(&self) -> impl Iterator<Item = &TableId> {
+        self.tables.keys()
+    }
+
     pub(super) fn table(&self, id: &TableId) -> Known {
         self.tables
             .get(id)

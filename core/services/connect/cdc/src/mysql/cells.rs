@@ -44,6 +44,9 @@ impl Layout {
         use ColumnType::*;
         let has_precision = metadata == [column.precision()];
         let fraction = usize::from(column.precision()).div_ceil(2);
+        if let Some(size) = super::mariadb::binary_size(column.spelling) {
+            return (code == MYSQL_TYPE_STRING && metadata == [254, size]).then_some(Self::Prefixed(1));
+        }
         let size = match (column.kind, code, metadata) {
             (DataType::Integer(1) | DataType::Boolean, MYSQL_TYPE_TINY, _)
             | (DataType::Year, MYSQL_TYPE_YEAR, _) => 1,

@@ -14,7 +14,7 @@ use super::values::Modes;
 use crate::debezium::keys::{self, group};
 use crate::debezium::{Flavor, Options, TableId};
 
-pub(super) const FLAVOR: Flavor = Flavor { name: "mysql", namespace: "database", port: "3306" };
+const FLAVOR: Flavor = Flavor { name: "mysql", namespace: "database", port: "3306" };
 pub(super) const SYSTEM_DATABASES: [&str; 4] = ["information_schema", "mysql", "performance_schema", "sys"];
 pub(super) const SERVER_ID: &str = "database.server.id";
 
@@ -36,7 +36,7 @@ const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("gtid.source.excludes", &[]),
     ("gtid.ignore.on.recovery", &["false"]),
     ("binlog.buffer.size", &["0"]),
-    ("connector.adapter", &["mysql"]),
+    ("connector.adapter", &["mysql", "mariadb"]),
 ];
 
 const SNAPSHOT_MODES: &[&str] = &[
@@ -52,7 +52,17 @@ const SNAPSHOT_MODES: &[&str] = &[
 const TIME_MODES: &[&str] =
     &["adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds"];
 const LOCKING_MODES: &[&str] = &["minimal", "extended", "none", "minimal_percona"];
-const SSL_MODES: &[&str] = &["preferred", "disabled", "required", "verify_ca", "verify_identity"];
+const SSL_MODES: &[&str] = &[
+    "preferred",
+    "disabled",
+    "required",
+    "verify_ca",
+    "verify_identity",
+    "disable",
+    "trust",
+    "verify-ca",
+    "verify-full",
+];
 
 /// How long a snapshot blocks writers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +94,9 @@ pub(super) struct HistorySetup {
 
 impl Setup {
     pub(super) fn parse(config: &Config, access: &Access) -> Result<Self, ConfigError> {
-        let options = Options::parse(FLAVOR, &definition(), config)?;
+        let is_mariadb = config.get("connector.class").is_some_and(|class| class.contains("MariaDb"));
+        let flavor = if is_mariadb { Flavor { name: "mariadb", ..FLAVOR } } else { FLAVOR };
+        let options = Options::parse(flavor, &definition(), config)?;
         let (config, settings) = (keys::modernize(config), &options.settings);
         keys::refuse(&config, UNSUPPORTED)?;
         let locking = match () {
@@ -190,6 +202,9 @@ fn target(settings: &Settings, config: &Config, access: &Access) -> Result<Targe
     let mut target =
         Target::new(Dialect::MySql, settings.text("database.hostname").unwrap_or_default(), access);
     target.port = settings.integer("database.port").unwrap_or_default() as u16;
+    target
+        .follow_primary(settings.text("database.hostname").unwrap_or_default())
+        .map_err(|reason| ConfigError::new("database.hostname", reason))?;
     let is_pem = settings
         .text("database.ssl.truststore")
         .is_some_and(|it| it.ends_with(".pem") || it.ends_with(".crt"));

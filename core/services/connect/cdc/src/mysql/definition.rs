@@ -132,6 +132,11 @@ impl TableDefinition {
     /// Applies the clauses of one statement. As on the server, they all refer to the columns before it, so that two columns can
     /// exchange their names. An error means that the definition was not the server's.
     pub(super) fn alter(&mut self, alterations: &[Alteration], database_charset: &Str) -> Result<(), String> {
+        let effective = |alteration: &Alteration| match alteration {
+            Alteration::If(column, exists, then) if self.position(column).is_ok() == *exists => then.clone(),
+            other => vec![other.clone()],
+        };
+        let alterations: &[Alteration] = &alterations.iter().flat_map(effective).collect::<Vec<_>>();
         let mut converts = false;
         for alteration in alterations {
             if let Alteration::DefaultCharset(charset) | Alteration::Convert(charset) = alteration {

@@ -19,6 +19,7 @@ mod history;
 mod history_topic;
 mod indexes;
 mod json;
+mod mariadb;
 mod offset;
 mod output;
 mod schema_changes;
@@ -47,55 +48,76 @@ pub use gtid::GtidSet;
 #[non_exhaustive]
 pub struct MySqlConnector;
 
-impl ConnectorClass for MySqlConnector {
-    fn name(&self) -> &str {
-        "io.debezium.connector.mysql.MySqlConnector"
-    }
+/// The same connector under the name of Debezium's for MariaDB.
+#[derive(Debug)]
+pub(crate) struct MariaDbConnector;
 
-    fn task_class(&self) -> &str {
-        "io.debezium.connector.mysql.MySqlConnectorTask"
-    }
+/// Implements the class for a type with a name.
+macro_rules! binlog_class {
+    ($type:ty, $name:literal) => {
+        impl ConnectorClass for $type {
+            fn name(&self) -> &str {
+                $name
+            }
 
-    fn connector_type(&self) -> ConnectorType {
-        ConnectorType::Source
-    }
+            fn task_class(&self) -> &str {
+                concat!($name, "Task")
+            }
 
-    fn definition(&self) -> ConfigDef {
-        config::definition()
-    }
+            fn connector_type(&self) -> ConnectorType {
+                ConnectorType::Source
+            }
 
-    fn accepts(&self, key: &str) -> bool {
-        config::accepts(key)
-    }
+            fn definition(&self) -> ConfigDef {
+                config::definition()
+            }
 
-    fn check(&self, config: &Config, access: &Access) -> Vec<ConfigError> {
-        let known = self.definition().check(config);
-        Setup::parse(config, access).err().into_iter().filter(|problem| !known.contains(problem)).collect()
-    }
+            fn accepts(&self, key: &str) -> bool {
+                config::accepts(key)
+            }
 
-    fn probe(&self, config: &Config, access: &Access) -> Option<Box<dyn Probe>> {
-        Some(Box::new(server::Inspection::new(Arc::new(Setup::parse(config, access).ok()?))))
-    }
+            fn check(&self, config: &Config, access: &Access) -> Vec<ConfigError> {
+                let known = self.definition().check(config);
+                Setup::parse(config, access)
+                    .err()
+                    .into_iter()
+                    .filter(|problem| !known.contains(problem))
+                    .collect()
+            }
 
-    fn warnings(&self, config: &Config) -> Vec<ConfigError> {
-        keys::warnings(config)
-    }
+            fn probe(&self, config: &Config, access: &Access) -> Option<Box<dyn Probe>> {
+                Some(Box::new(server::Inspection::new(Arc::new(Setup::parse(config, access).ok()?))))
+            }
 
-    fn supports_exactly_once(&self, _: &Config) -> bool {
-        true
-    }
+            fn warnings(&self, config: &Config) -> Vec<ConfigError> {
+                keys::warnings(config)
+            }
 
-    fn check_offset(&self, _: &Position, offset: Option<&Position>) -> Result<(), Error> {
-        offset.map_or(Ok(()), |offset| offset::Offset::parse(offset).map(drop).map_err(Error::new))
-    }
+            fn supports_exactly_once(&self, _: &Config) -> bool {
+                true
+            }
 
-    fn connector(&self, _: &mut Cx<'_>, config: &Config, _: u32) -> Result<Box<dyn Connector>, Error> {
-        Ok(Fixed::copies(config, 1))
-    }
+            fn check_offset(&self, _: &Position, offset: Option<&Position>) -> Result<(), Error> {
+                offset.map_or(Ok(()), |offset| offset::Offset::parse(offset).map(drop).map_err(Error::new))
+            }
 
-    fn task(&self, cx: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error> {
-        let setup = Arc::new(Setup::parse(&context.config, &context.access)?);
-        let topic = history_topic::KafkaTopic::new(cx, &setup.history, &context.id);
-        Ok(Task::Source(Box::new(task::BinlogTask::new(cx, setup, &context.offsets, topic)?)))
-    }
+            fn connector(
+                &self,
+                _: &mut Cx<'_>,
+                config: &Config,
+                _: u32,
+            ) -> Result<Box<dyn Connector>, Error> {
+                Ok(Fixed::copies(config, 1))
+            }
+
+            fn task(&self, cx: &mut Cx<'_>, context: TaskContext) -> Result<Task, Error> {
+                let setup = Arc::new(Setup::parse(&context.config, &context.access)?);
+                let topic = history_topic::KafkaTopic::new(cx, &setup.history, &context.id);
+                Ok(Task::Source(Box::new(task::BinlogTask::new(cx, setup, &context.offsets, topic)?)))
+            }
+        }
+    };
 }
+
+binlog_class!(MySqlConnector, "io.debezium.connector.mysql.MySqlConnector");
+binlog_class!(MariaDbConnector, "io.debezium.connector.mariadb.MariaDbConnector");

@@ -5,6 +5,7 @@ use klamm_wire::Str;
 use serde_json::Value as Json;
 
 use super::gtid::GtidSet;
+use super::mariadb::GtidPosition;
 
 /// Where the binlog is read from: between two transactions, or at the start of the one that is partly delivered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -13,6 +14,7 @@ pub(super) struct Offset {
     pub(super) position: u64,
     /// The transactions before the position. `None` if the server had no GTIDs at the snapshot.
     pub(super) gtids: Option<GtidSet>,
+    pub(super) mariadb_gtids: Option<GtidPosition>,
     /// The delivered events of the transaction, counted from its `BEGIN`.
     pub(super) events: u64,
     /// The delivered rows of the next event. Only Debezium stops inside an event.
@@ -39,10 +41,12 @@ impl Offset {
         let is_set = |name| {
             field(name) == &Json::Bool(true) || matches!(field(name).as_str(), Some("true" | "INITIAL"))
         };
+        let mariadb_gtids = field("gtids").as_str().and_then(GtidPosition::parse);
         Ok(Self {
             file: field("file").as_str().ok_or("The offset must have the field file, a string")?.into(),
             position: number("pos")?.ok_or("The offset must have the field pos")?,
-            gtids: field("gtids").as_str().map(str::parse).transpose()?,
+            gtids: field("gtids").as_str().filter(|_| mariadb_gtids.is_none()).map(str::parse).transpose()?,
+            mariadb_gtids,
             events: number("event")?.unwrap_or(0),
             rows: number("row")?.unwrap_or(0),
             server_id: number("server_id")?.and_then(|id| id.try_into().ok()).unwrap_or(0),
@@ -58,7 +62,7 @@ impl Offset {
             ("ts_sec", Some(self.seconds.into())),
             ("file", Some((*self.file).into())),
             ("pos", Some(self.position.into())),
-            ("gtids", self.gtids.as_ref().map(|gtids| gtids.to_string().into())),
+            ("gtids", self.mariadb_start().or(self.gtids.as_ref().map(GtidSet::to_string)).map(Json::from)),
             ("row", unless_zero(self.rows)),
             ("server_id", unless_zero(self.server_id.into())),
             ("event", unless_zero(self.events)),
@@ -71,6 +75,10 @@ impl Offset {
     /// The GTIDs, unless they are too few to say where to continue.
     pub(super) fn usable_gtids(&self) -> Option<&GtidSet> {
         self.gtids.as_ref().filter(|gtids| !gtids.is_empty())
+    }
+
+    pub(super) fn mariadb_start(&self) -> Option<String> {
+        self.mariadb_gtids.as_ref().filter(|gtids| !gtids.is_empty()).map(GtidPosition::to_string)
     }
 
     /// Moves to a position between two transactions.

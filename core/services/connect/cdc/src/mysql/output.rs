@@ -5,7 +5,7 @@ use std::sync::Arc;
 use klamm_connect_api::{Cx, Kind, Schema, SourceRecord, Value};
 use klamm_wire::Str;
 
-use super::config::{FLAVOR, Setup};
+use super::config::Setup;
 use super::history::Entry;
 use crate::debezium::{Emitter, optional, required, source_schema};
 
@@ -16,6 +16,7 @@ pub(super) struct Output {
     pub(super) emitter: Emitter,
     /// The schema of `source`.
     pub(super) source: Schema,
+    pub(super) is_mariadb: bool,
     pub(super) records: Vec<SourceRecord>,
     pub(super) entries: Vec<Entry>,
 }
@@ -44,8 +45,9 @@ impl Output {
             optional("thread", Kind::Int64),
             optional("query", Kind::String),
         ];
-        let (emitter, source) = (Emitter::new(cx, &setup.options), source_schema(FLAVOR, fields));
-        Self { setup, emitter, source, records: Vec::new(), entries: Vec::new() }
+        let (emitter, source) =
+            (Emitter::new(cx, &setup.options), source_schema(setup.options.flavor, fields));
+        Self { setup, emitter, source, is_mariadb: false, records: Vec::new(), entries: Vec::new() }
     }
 
     /// The value of `source`.

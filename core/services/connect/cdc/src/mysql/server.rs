@@ -17,10 +17,15 @@ use super::offset::Offset;
 pub(super) type Replied = Result<Reply, CallError>;
 
 const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('log_bin', 'binlog_format', 'binlog_row_image', \
-    'binlog_row_value_options', 'gtid_mode', 'lower_case_table_names', 'character_set_server', 'server_id')";
+    'binlog_row_value_options', 'gtid_mode', 'lower_case_table_names', 'character_set_server', 'server_id', 'log_bin_compress')";
+const MARIADB_STATE: &str = "SELECT '', '', CURRENT_USER()";
 const STATE: &str = "SELECT @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, CURRENT_USER()";
-const REQUIRED: [(&str, &str); 3] =
-    [("binlog_format", "ROW"), ("binlog_row_image", "FULL"), ("binlog_row_value_options", "")];
+const REQUIRED: [(&str, &str); 4] = [
+    ("log_bin_compress", "OFF"),
+    ("binlog_format", "ROW"),
+    ("binlog_row_image", "FULL"),
+    ("binlog_row_value_options", ""),
+];
 
 /// A server whose settings allow change data capture.
 #[derive(Clone, Debug)]
@@ -31,6 +36,8 @@ pub(super) struct Server {
     /// The user, as `GRANT` needs it.
     pub(super) account: String,
     folds_case: bool,
+    /// Whether the connector has several hosts.
+    may_be_other: bool,
     executed: GtidSet,
     purged: GtidSet,
     /// The names and sizes of the binlog files.
@@ -47,7 +54,12 @@ impl Server {
     /// MySQL 8.2 has renamed the statements for replication.
     pub(super) fn has_new_statements(&self) -> bool {
         let mut numbers = self.session.version.split('.').map(|number| number.parse().unwrap_or(0_u32));
-        (numbers.next(), numbers.next()) >= (Some(8), Some(2))
+        (numbers.next(), numbers.next()) >= (Some(8), Some(2)) && !self.session.is_mariadb()
+    }
+
+    /// The statement that shows the end of the binlog.
+    pub(super) fn status_query(&self) -> &'static str {
+        if self.has_new_statements() { "SHOW BINARY LOG STATUS" } else { "SHOW MASTER STATUS" }
     }
 
     /// Where to continue after an offset. The error says why that would skip changes.
@@ -68,6 +80,13 @@ impl Server {
             };
         }
         let Offset { file, position, .. } = offset;
+        // Only the server can tell whether it has a GTID that another server has written to another file.
+        if self.may_be_other && offset.mariadb_start().is_some() {
+            return Ok(BinlogStart::Position(Str::default(), 4));
+        }
+        if self.may_be_other && offset.gtids.is_none() && offset.mariadb_gtids.is_none() {
+            return Err("With several hosts, the offset must have GTIDs".into());
+        }
         match self.files.iter().find(|row| row.text(0) == Some(file)).and_then(|row| row.integer(1)) {
             Some(size) if size.cast_unsigned() >= *position => {
                 Ok(BinlogStart::Position(file.clone(), *position))
@@ -152,11 +171,9 @@ impl Inspection {
     }
 
     fn on_connected(&mut self, session: Session) -> Finding {
-        if session.is_mariadb() {
-            return Finding::Unsuitable(vec![of_server("is MariaDB, whose binlog is not supported")]);
-        }
+        let state = if session.is_mariadb() { MARIADB_STATE } else { STATE };
         self.stage = Stage::Settings(session.clone());
-        Finding::Next(SqlCall::Execute(session, [VARIABLES, STATE, "SHOW GRANTS"].map(Statement::new).into()))
+        Finding::Next(SqlCall::Execute(session, [VARIABLES, state, "SHOW GRANTS"].map(Statement::new).into()))
     }
 
     fn on_settings(
@@ -181,10 +198,18 @@ impl Inspection {
             executed: gtids(state(0))?,
             purged: gtids(state(1))?,
             files: Rows::default(),
+            may_be_other: !self.setup.target.other_hosts.is_empty(),
             privileges: grants.iter().filter_map(|row| Some(row.text(0)?.split_once(" ON ")?.0)).collect(),
         };
         // The second statement needs the privilege that a replica needs.
-        let replicas = if server.has_new_statements() { "SHOW REPLICAS" } else { "SHOW SLAVE HOSTS" };
+        // MariaDB has a separate privilege for the list of replicas.
+        let replicas = if session.is_mariadb() {
+            "DO 0"
+        } else if server.has_new_statements() {
+            "SHOW REPLICAS"
+        } else {
+            "SHOW SLAVE HOSTS"
+        };
         self.stage = Stage::Files(Box::new(server));
         Ok(Finding::Next(SqlCall::Execute(
             session,
@@ -199,10 +224,16 @@ impl Inspection {
                 "writes no binlog. Start it with the option --log-bin, and without --skip-log-bin",
             ));
         }
+        if !self.setup.target.other_hosts.is_empty() && variable("gtid_mode").is_some_and(|mode| mode != "ON")
+        {
+            problems.push(of_server("is one of several hosts, so it needs gtid_mode=ON"));
+        }
+        // Only MariaDB has this variable, and it cannot persist a setting.
+        let scope = if variable("log_bin_compress").is_some() { "GLOBAL" } else { "PERSIST" };
         for (name, required) in REQUIRED {
             if let Some(value) = variable(name).filter(|value| *value != required) {
                 problems
-                    .push(of_server(&format!("has {name}={value}. Run: SET PERSIST {name} = '{required}'")));
+                    .push(of_server(&format!("has {name}={value}. Run: SET {scope} {name} = '{required}'")));
             }
         }
         if variable("server_id").and_then(|id| id.parse().ok()) == Some(self.setup.server_id) {

@@ -3,13 +3,14 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use klamm_connect_api::{Call, Cx, Error, Input, Machine, SourceOffsets, SourceRecord, SourceTask};
-use klamm_connect_database::{Rows, Session, SqlCall, Statement, outcome};
+use klamm_connect_api::{Call, Cx, Error, Input, Machine, SourceOffsets, SourceRecord, SourceTask, TaskId};
+use klamm_connect_database::{Rows, SqlCall, Statement, outcome};
 use klamm_service::{Backoff, CallId, Event, Metrics, Timestamp, earliest};
 
 use super::calls::{Binlog, BinlogCall, BinlogEvent, BinlogEvents};
 use super::config::Setup;
 use super::decoder::Decoder;
+use super::decoder::chunks::{Chunks, Snapshots};
 use super::history::{self, Entry};
 use super::history_topic::HistoryTopic;
 use super::offset::Offset;
@@ -30,6 +31,7 @@ pub(super) struct BinlogTask<T> {
     topic: T,
     progress: Progress,
     phase: Phase,
+    snapshots: Snapshots,
     call: Option<CallId>,
     /// The next call of a snapshot, which waits until the worker has taken the records.
     deferred: Option<SqlCall>,
@@ -60,7 +62,7 @@ enum Phase {
     Positioning(Box<Positioning>),
     Reading(Box<Reading>),
     /// With the session for `heartbeat.action.query`.
-    Opening(Option<Session>),
+    Opening(Box<Server>),
     Streaming(Stream),
     Done,
 }
@@ -71,12 +73,13 @@ struct Stream {
     events: VecDeque<BinlogEvent>,
     /// The reply that was read ahead.
     next: Option<BinlogEvents>,
-    session: Option<Session>,
+    server: Box<Server>,
     action: Option<CallId>,
 }
 
 impl<T: HistoryTopic> Machine for BinlogTask<T> {
     fn handle(&mut self, cx: &mut Cx<'_>, mut input: Input) -> Result<(), Error> {
+        self.snapshots.handle(cx, &mut input)?;
         if let Some(records) = self.topic.drive(cx, &mut input)? {
             if let Progress::Stored(_, entries) = &mut self.progress {
                 entries.extend(
@@ -112,12 +115,19 @@ impl<T: HistoryTopic> Machine for BinlogTask<T> {
     }
 
     fn metrics(&self, into: &mut Metrics) {
+        self.snapshots.metrics(into);
         self.out.emitter.failures.metrics(&self.setup.name, into);
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {
         let reconnect = if let Phase::Waiting(until) = self.phase { Some(until) } else { None };
-        earliest([self.topic.next_deadline(), self.out.emitter.heartbeat_at(), self.reported.1, reconnect])
+        earliest([
+            self.topic.next_deadline(),
+            self.out.emitter.heartbeat_at(),
+            self.reported.1,
+            reconnect,
+            self.snapshots.next_deadline(),
+        ])
     }
 }
 
@@ -164,7 +174,9 @@ impl<T: HistoryTopic> BinlogTask<T> {
             }
             _ => Progress::None,
         };
+        let task = TaskId { connector: setup.name.clone(), task: 0 };
         Ok(Self {
+            snapshots: Snapshots::new(cx, &setup.options, &task, offsets.get(&setup.options.partition()))?,
             out: Output::new(cx, setup.clone()),
             backoff: setup.options.backoff(),
             setup,
@@ -186,6 +198,7 @@ impl<T: HistoryTopic> BinlogTask<T> {
         let action = if let Phase::Streaming(stream) = &self.phase { stream.action } else { None };
         self.call.take().into_iter().chain(action).for_each(|id| cx.cancel(id));
         (self.phase, self.deferred) = (next, None);
+        self.snapshots.interrupt(cx);
     }
 
     fn on_error(&mut self, cx: &mut Cx<'_>, mut error: Error) -> Result<(), Error> {
@@ -219,14 +232,14 @@ impl<T: HistoryTopic> BinlogTask<T> {
                 let step = reading.on_reply(cx, &mut self.out, reply)?;
                 self.on_read(cx, step);
             }
-            Phase::Opening(session) => {
-                let (binlog, session) = (outcome::<Binlog>(reply)?, session.take());
+            Phase::Opening(server) => {
+                let (binlog, server) = (outcome::<Binlog>(reply)?, server.clone());
                 self.send(cx, BinlogCall::Read(binlog.clone()));
                 self.phase = Phase::Streaming(Stream {
                     binlog,
                     events: VecDeque::new(),
                     next: None,
-                    session,
+                    server,
                     action: None,
                 });
             }
@@ -237,7 +250,8 @@ impl<T: HistoryTopic> BinlogTask<T> {
     }
 
     /// Chooses between the binlog and a snapshot.
-    fn on_inspected(&mut self, cx: &mut Cx<'_>, server: Box<Server>) -> Result<(), Error> {
+    fn on_inspected(&mut self, cx: &mut Cx<'_>, mut server: Box<Server>) -> Result<(), Error> {
+        self.out.is_mariadb = server.session.is_mariadb();
         self.restore(cx, &server)?;
         if let Progress::Known(decoder) = &mut self.progress {
             let is_complete = !decoder.offset.is_in_snapshot;
@@ -248,11 +262,17 @@ impl<T: HistoryTopic> BinlogTask<T> {
                 }
                 Ok(start) if is_complete => {
                     decoder.rewind(&mut self.out);
-                    self.send(
-                        cx,
-                        BinlogCall::Open(Box::new(self.setup.target.clone()), self.setup.server_id, start),
-                    );
-                    self.phase = Phase::Opening(self.setup.heartbeat_action().map(|_| server.session));
+                    let (target, id) = (Box::new(self.setup.target.clone()), self.setup.server_id);
+                    let call = match self.out.is_mariadb {
+                        true => BinlogCall::OpenMariaDb(target, id, start, decoder.offset.mariadb_start()),
+                        false => BinlogCall::Open(target, id, start),
+                    };
+                    self.send(cx, call);
+                    if self.setup.heartbeat_action().is_none() {
+                        // Closes the connection.
+                        server.session.handle = klamm_connect_api::Payload::new(());
+                    }
+                    self.phase = Phase::Opening(server);
                     return Ok(());
                 }
                 Ok(_) => {}
@@ -365,12 +385,19 @@ impl<T: HistoryTopic> BinlogTask<T> {
             let Some(event) = stream.events.pop_front() else { break };
             if let Err(error) = decoder.on_event(cx, &mut self.out, &event) {
                 self.failure = Some(error);
-                return self.disconnect(cx, Phase::Done);
+                break;
             }
         }
+        self.snapshots.observe(cx, &self.setup.options, &self.out.records);
+        if self.failure.is_some() {
+            return self.disconnect(cx, Phase::Done);
+        }
+        let rows =
+            self.snapshots.poll(cx, &mut Chunks { decoder, out: &mut self.out, server: &stream.server });
+        self.out.records.extend(rows);
         if self.out.emitter.maybe_heartbeat(cx, &mut self.out.records)
-            && let (Some(sql), Some(session), None) =
-                (self.setup.heartbeat_action(), &stream.session, stream.action)
+            && let (Some(sql), session, None) =
+                (self.setup.heartbeat_action(), &stream.server.session, stream.action)
         {
             stream.action =
                 Some(cx.call(SqlCall::Execute(session.clone(), vec![Statement::new(sql)]).into()));
@@ -382,9 +409,12 @@ impl<T: HistoryTopic> BinlogTask<T> {
         let Progress::Known(decoder) = &self.progress else { return };
         let (reported, quiet_until) = &self.reported;
         if !self.out.records.is_empty()
+            || self.snapshots.has_progressed()
             || (quiet_until.is_none() && reported.as_ref() != Some(&decoder.offset))
         {
-            self.out.emitter.set_offset(decoder.offset.fields(), &mut self.out.records);
+            self.out
+                .emitter
+                .set_offset(self.snapshots.report(decoder.offset.fields()), &mut self.out.records);
             self.reported = (Some(decoder.offset.clone()), Some(cx.now.monotonic.after_ms(IDLE_OFFSET_MS)));
         }
     }

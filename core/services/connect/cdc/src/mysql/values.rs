@@ -66,6 +66,9 @@ impl Codec {
 
     /// `None` for invalid bytes.
     pub(super) fn cell_of_binlog<'a>(&self, bytes: &'a [u8]) -> Option<Cell<'a>> {
+        if super::mariadb::binary_size(self.column.spelling).is_some() {
+            return super::mariadb::text(self.column.spelling, bytes).map(|text| Cell::Text(text.into()));
+        }
         Cell::of_binlog(&self.column, self.encoding.unwrap_or(Encoding::Utf8), bytes)
     }
 

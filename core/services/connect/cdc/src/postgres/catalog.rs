@@ -73,7 +73,17 @@ pub const TYPES: &str = "\
         (SELECT string_agg(enumlabel::text, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid) \
     FROM pg_type t JOIN used u ON u.oid = t.oid";
 
-fn malformed() -> Error {
+/// The ids of the transactions that a new query does not see yet.
+#[doc(hidden)]
+pub const RUNNING: &str =
+    "SELECT transactionid::text FROM pg_locks WHERE locktype = 'transactionid' AND granted";
+
+/// The end of the log that a slot can deliver.
+#[doc(hidden)]
+pub const FLUSHED: &str =
+    "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END";
+
+pub(super) fn malformed() -> Error {
     Error::new("The server has returned an unexpected result for a query on its catalogs")
 }
 

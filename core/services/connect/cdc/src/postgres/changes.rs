@@ -129,6 +129,7 @@ impl Changes {
         context.emitter.rename(|| format!("{xid}:{}", lsn.0));
         match message {
             Message::Begin { micros, xid } => {
+                context.recent.push(xid);
                 (self.source.micros, self.source.xid, self.source.origin) = (micros, Some(xid.into()), None);
                 context.emitter.begin(|| format!("{xid}:{}", lsn.0), micros.div_euclid(1000), into);
             }

@@ -257,6 +257,9 @@ fn target(options: &Options, config: &Config, access: &Access) -> Result<Target,
     let mut target =
         Target::new(Dialect::Postgres, text("database.hostname").trim_matches(['[', ']']), access);
     target.port = values.integer("database.port").unwrap_or_default() as u16;
+    target
+        .follow_primary(text("database.hostname"))
+        .map_err(|reason| ConfigError::new("database.hostname", reason))?;
     (target.database, target.user) = (text("database.dbname").into(), text("database.user").into());
     target.password = config.get("database.password").map(|password| SecretText::new(password.as_str()));
     let timeout_ms = values.integer("database.query.timeout.ms").filter(|ms| *ms > 0);

@@ -8,6 +8,7 @@ use klamm_service::{CallError, CallId, Event};
 use klamm_wire::Str;
 
 use super::catalog::Server;
+use super::chunks::Recent;
 use super::config::Settings;
 use super::offset::Offset;
 use super::{Flaw, Lsn};
@@ -71,6 +72,7 @@ pub(super) struct Context {
     pub(super) settings: Arc<Settings>,
     pub(super) emitter: Emitter,
     pub(super) calls: Calls,
+    pub(super) recent: Recent,
     /// After the last record that was polled. A reconnect continues here.
     pub(super) offset: Option<Offset>,
     /// Whether the next poll reports a new offset even without a record.

@@ -19,10 +19,19 @@ pub enum Flaw {
     /// A table's new description is ignored if it has as many columns as the old one.
     #[doc(hidden)]
     RenameIgnored,
+    /// An incremental snapshot delivers rows that have changed since it read them.
+    #[doc(hidden)]
+    ChunkKeepsChangedRows,
+    /// An incremental snapshot delivers rows before the stream has reached their state.
+    #[doc(hidden)]
+    ChunkAheadOfStream,
+    /// The offsets lack a running incremental snapshot.
+    #[doc(hidden)]
+    SnapshotNotResumed,
 }
 
 impl Flaw {
-    pub(super) fn is_on(self, injected: Option<Self>) -> bool {
+    pub(crate) fn is_on(self, injected: Option<Self>) -> bool {
         cfg!(feature = "flaws") && injected == Some(self)
     }
 }

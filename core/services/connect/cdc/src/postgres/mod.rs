@@ -6,6 +6,7 @@
 
 pub mod catalog;
 mod changes;
+mod chunks;
 mod config;
 mod context;
 mod coverage;

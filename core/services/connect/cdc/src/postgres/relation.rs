@@ -21,7 +21,7 @@ struct Decoder {
 pub(super) struct Relation {
     table: Table,
     columns: Vec<Column>,
-    key: Vec<Str>,
+    pub(super) key: Vec<Str>,
     /// `None` for a column that is not needed.
     decoders: Vec<Option<Decoder>>,
 }

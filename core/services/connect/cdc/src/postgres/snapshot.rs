@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use klamm_connect_api::{Cx, Error, SourceRecord, Value};
-use klamm_connect_database::{Rows, SqlCall, SqlError, Statement, outcome};
+use klamm_connect_database::{Row, Rows, SqlCall, SqlError, Statement, outcome};
 use klamm_service::Event;
 
 use super::catalog::{Captured, Description, Tables};
@@ -180,7 +180,7 @@ fn restart_if_changed(error: SqlError) -> Error {
     }
 }
 
-fn select(relation: &Relation, table: &Captured) -> String {
+pub(super) fn select(relation: &Relation, table: &Captured) -> String {
     let columns: Vec<String> = relation.needed_columns().map(|name| quote(name)).collect();
     let columns = if columns.is_empty() { "1".into() } else { columns.join(", ") };
     format!("SELECT {columns} FROM {}", table_reference(table))
@@ -200,13 +200,16 @@ fn convert(
     let positions = relation.positions_in(&rows.columns);
     into.reserve(rows.len());
     for row in rows.iter() {
-        let cell = |position: &Option<usize>| {
-            position.map_or(Cell::Absent, |at| row.get(at).map_or(Cell::Null, Cell::Text))
-        };
-        let values =
-            relation.row(&context.settings, &mut context.emitter.failures, positions.iter().map(cell));
+        let values = relation.row(&context.settings, &mut context.emitter.failures, cells(row, &positions));
         let Some(values) = context.emitter.failures.skip_change(values)? else { continue };
         context.emitter.change(relation.table(), Change::Read(values), source.clone(), cx.now.wall_ms, into);
     }
     Ok(())
+}
+
+/// A cell for each column of a table, from the positions of its columns in a result.
+pub(super) fn cells<'a>(row: Row<'a>, positions: &[Option<usize>]) -> impl Iterator<Item = Cell<'a>> {
+    positions
+        .iter()
+        .map(move |position| position.map_or(Cell::Absent, |at| row.get(at).map_or(Cell::Null, Cell::Text)))
 }

@@ -91,7 +91,7 @@ enum Query {
 
 #[derive(Clone, Debug)]
 pub(super) struct Stream {
-    database: Database,
+    pub(super) database: Database,
     connection: Connection,
     changes: Changes,
     batch: Batch,

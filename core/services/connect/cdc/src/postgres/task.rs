@@ -9,6 +9,7 @@ use klamm_connect_database::{Param, Rows, Statement, outcome};
 use klamm_service::{Backoff, Event, Metrics, Timestamp, earliest};
 
 use super::catalog::DROP_SLOT;
+use super::chunks::{Chunks, Recent, Snapshots};
 use super::config::{DROPS_SLOT, Settings};
 use super::context::{CallResult, Calls, Context, Database, Lane};
 use super::offset::{Offset, Stage};
@@ -36,6 +37,7 @@ enum Phase {
 pub(super) struct CaptureTask {
     context: Context,
     phase: Phase,
+    snapshots: Snapshots,
     backoff: Backoff,
     /// The last offset that a poll has returned.
     reported: Option<Offset>,
@@ -56,7 +58,10 @@ impl CaptureTask {
             SnapshotMode::Always => stored.map(|offset| Offset { stage: Stage::SnapshotRunning, ..offset }),
             _ => stored,
         };
+        let mut snapshots = Snapshots::new(cx, options, &task.id, task.offsets.get(&options.partition()))?;
+        snapshots.flaw = flaw;
         Ok(Self {
+            snapshots,
             phase: if is_done { Phase::Ended } else { Phase::Waiting(cx.now.monotonic) },
             backoff: options.backoff(),
             reported: stored,
@@ -66,6 +71,7 @@ impl CaptureTask {
                 connector: task.id.connector.clone(),
                 emitter: Emitter::new(cx, options),
                 calls: Calls::default(),
+                recent: Recent::default(),
                 offset,
                 is_offset_due: false,
                 committed: stored.map_or(Lsn(0), |offset| offset.boundary),
@@ -135,6 +141,7 @@ impl CaptureTask {
     fn on_failure(&mut self, cx: &mut Cx<'_>, error: Error) -> Result<(), Error> {
         self.context.calls.cancel_all(cx);
         self.context.emitter.abandon();
+        self.snapshots.interrupt(cx);
         self.phase = Phase::Ended;
         if !error.is_retriable {
             return Err(error);
@@ -157,7 +164,16 @@ impl CaptureTask {
                 }
                 Ok(())
             }
-            Phase::Streaming(stream) => stream.poll(cx, &mut self.context, into),
+            Phase::Streaming(stream) => {
+                let (first, result) = (into.len(), stream.poll(cx, &mut self.context, into));
+                self.snapshots.observe(cx, &self.context.settings.options, &into[first..]);
+                result?;
+                into.extend(
+                    self.snapshots
+                        .poll(cx, &mut Chunks { context: &mut self.context, server: stream.database.server }),
+                );
+                Ok(())
+            }
             _ => Ok(()),
         }
     }
@@ -165,6 +181,7 @@ impl CaptureTask {
     /// Progress without records is committed like any other, so that the slot never has to pass the committed offset.
     fn report_offset(&mut self, into: &mut Vec<SourceRecord>) {
         let is_due = std::mem::take(&mut self.context.is_offset_due) && self.context.offset != self.reported;
+        let is_due = is_due || (self.snapshots.has_progressed() && matches!(self.phase, Phase::Streaming(_)));
         let Some(mut offset) = self.context.offset.filter(|_| is_due || !into.is_empty()) else { return };
         self.reported = Some(offset);
         if Flaw::ConfirmsUncommitted.is_on(self.context.flaw) {
@@ -173,12 +190,13 @@ impl CaptureTask {
         if Flaw::SnapshotCompletesEarly.is_on(self.context.flaw) && offset.stage == Stage::SnapshotRunning {
             offset.stage = Stage::SnapshotCompleted;
         }
-        self.context.emitter.set_offset(offset.position(), into);
+        self.context.emitter.set_offset(self.snapshots.report(offset.position()), into);
     }
 }
 
 impl Machine for CaptureTask {
-    fn handle(&mut self, cx: &mut Cx<'_>, input: Input) -> Result<(), Error> {
+    fn handle(&mut self, cx: &mut Cx<'_>, mut input: Input) -> Result<(), Error> {
+        self.snapshots.handle(cx, &mut input)?;
         match input {
             Input::Start | Input::Wake => self.on_time(cx),
             Input::Reply(id, reply) => {
@@ -201,13 +219,14 @@ impl Machine for CaptureTask {
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {
-        match &self.phase {
+        let own = match &self.phase {
             Phase::Waiting(until) => Some(*until),
             Phase::Streaming(stream) => {
                 earliest([Some(stream.next_deadline()), self.context.emitter.heartbeat_at()])
             }
             _ => None,
-        }
+        };
+        earliest([own, self.snapshots.next_deadline()])
     }
 
     fn has_stopped(&self) -> bool {
@@ -215,6 +234,7 @@ impl Machine for CaptureTask {
     }
 
     fn metrics(&self, into: &mut Metrics) {
+        self.snapshots.metrics(into);
         self.context.emitter.failures.metrics(&self.context.connector, into);
         let labels = [("connector", &*self.context.connector)];
         let mut flag = |name, help, holds: bool| into.gauge(name, help, &labels, f64::from(u8::from(holds)));

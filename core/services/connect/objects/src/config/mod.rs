@@ -26,6 +26,7 @@ const BUFFER_BYTES: &str = "klamm.buffer.bytes";
 const IDLE: &str = "klamm.rotate.idle.ms";
 const JOURNAL_DIR: &str = "klamm.journal.dir";
 const OVERWRITE: &str = "klamm.overwrite";
+const MULTIPART_BYTES: &str = "klamm.multipart.bytes";
 const AVRO_CODEC: &str = "avro.codec";
 const CONNECT_METADATA: &str = "connect.meta.data";
 const SCRUB_NAMES: &str = "scrub.invalid.names";
@@ -127,6 +128,7 @@ pub(crate) enum NullValues {
 pub(crate) struct Common {
     pub(crate) buffer_bytes: usize,
     pub(crate) overwrites: bool,
+    pub(crate) multipart_bytes: usize,
     pub(crate) backoff: Backoff,
     journal_directory: Option<String>,
 }
@@ -136,13 +138,14 @@ impl Common {
         Self {
             buffer_bytes: settings.integer(BUFFER_BYTES).unwrap_or_default() as usize,
             overwrites: settings.boolean(OVERWRITE),
+            multipart_bytes: settings.count(MULTIPART_BYTES) as usize,
             backoff,
             journal_directory: settings.given(JOURNAL_DIR).map(str::to_owned),
         }
     }
 }
 
-fn common_keys() -> [ConfigKey; 7] {
+fn common_keys() -> [ConfigKey; 8] {
     [
         choice(AVRO_CODEC, avro::CODECS, "The compression of the blocks of Avro files."),
         flag(CONNECT_METADATA, "true", "Whether Avro schemas keep Connect's types in connect.* properties."),
@@ -158,6 +161,12 @@ fn common_keys() -> [ConfigKey; 7] {
         text(
             JOURNAL_DIR,
             "The directory of the journals. The default is _klamm in the directory of the objects.",
+        ),
+        klamm_service::config::keys::number(
+            MULTIPART_BYTES,
+            "1048576",
+            1,
+            "The size from which an object is sent once, as a multipart upload.",
         ),
         flag(
             OVERWRITE,

@@ -4,7 +4,8 @@
 //! |---|---|---|
 //! | `Reading` | reads the journal | `Publishing` if it has objects, otherwise `Idle` |
 //! | `Idle` | | `Encoding` once there are files |
-//! | `Encoding` | encodes the buffered records that the journal does not cover | `Committing` |
+//! | `Encoding` | encodes the buffered records that the journal does not cover | `Staging` |
+//! | `Staging` | sends large objects as multipart uploads, so that the journal needs only their ids | `Committing` |
 //! | `Committing` | replaces the journal by one with those objects, if it is unchanged | `Publishing`; after a conflict `Reading` |
 //! | `Publishing` | writes the journal's objects under their keys | `Clearing` |
 //! | `Clearing` | replaces the journal by one without objects, if it is unchanged | `Idle`; after a conflict `Reading` |
@@ -22,7 +23,7 @@ use super::requests::{Name, Requests};
 use crate::calls::{Condition, Content, Encoding, ObjectReply, Objects, Request, Version};
 use crate::file::File;
 use crate::flaw::Flaw;
-use crate::journal::Journal;
+use crate::journal::{Journal, Staged};
 
 /// The limit of one upload to S3.
 const JOURNAL_BYTES_MAX: u64 = 5 << 30;
@@ -44,6 +45,8 @@ pub(super) struct Uploads {
     pub(super) requests: Requests,
     /// Whether an object may replace another one.
     pub(super) overwrites: bool,
+    /// From this size on, an object is a multipart upload.
+    pub(super) multipart_bytes: usize,
     pub(super) flaw: Option<Flaw>,
     pub(super) object_count: u64,
 }
@@ -54,6 +57,8 @@ enum Step {
     Idle,
     /// With the journal that the objects are for.
     Encoding(Journal),
+    /// With the number of uploads in progress.
+    Staging(Journal, usize),
     Committing(Journal),
     /// With the objects that are not written yet.
     Publishing(Objects),
@@ -74,6 +79,8 @@ pub(super) struct Committer {
     batches: VecDeque<Batch>,
     batches_size: usize,
     publishing_size: usize,
+    /// The uploads that are not completed yet, and whether the store has said that they no longer exist.
+    staged: std::collections::BTreeMap<Str, (Staged, bool)>,
 }
 
 impl Committer {
@@ -90,6 +97,7 @@ impl Committer {
             batches,
             batches_size: 0,
             publishing_size: 0,
+            staged: Default::default(),
         };
         committer.read(uploads);
         committer
@@ -136,7 +144,7 @@ impl Committer {
         uploads.requests.encode(&self.name, Encoding { files, from_offset });
         let (next_offset, timestamp) = (last.next_offset, last.timestamp.max(timestamp));
         let topic_id = last.topic_id.map(|id| id.to_string());
-        self.step = Step::Encoding(Journal { next_offset, timestamp, topic_id, objects: Objects::new() });
+        self.step = Step::Encoding(Journal { next_offset, timestamp, topic_id, ..Journal::default() });
     }
 
     /// `key` is that of the request.
@@ -152,14 +160,32 @@ impl Committer {
                 let mut journal = Journal::decode(bytes).ok_or_else(|| self.unreadable())?;
                 if Flaw::RecoverySkipsObjects.is_on(uploads.flaw) {
                     journal.objects.clear();
+                    journal.staged.clear();
                 }
                 self.adopt(uploads, journal, Some(version));
             }
             (Step::Reading, ..) => return Err(self.unreadable()),
             (Step::Encoding(journal), ObjectReply::Encoded(objects), _) => {
-                let journal = Journal { objects, ..journal };
-                self.write(uploads, &journal);
-                self.step = Step::Committing(journal);
+                let large: Vec<_> = objects
+                    .clone()
+                    .into_iter()
+                    .filter(|(_, body)| body.0.len() >= uploads.multipart_bytes && !uploads.overwrites)
+                    .collect();
+                self.await_uploads(uploads, Journal { objects, ..journal }, large.len());
+                large
+                    .into_iter()
+                    .for_each(|(key, body)| uploads.requests.push(&self.name, Request::Stage { key, body }));
+            }
+            (Step::Staging(mut journal, count), reply, Some(key)) => {
+                if let ObjectReply::Staged(upload) = reply {
+                    let content = journal.objects.remove(&key).expect("an object is staged once");
+                    journal.staged.insert(key, Staged::new(upload, &content));
+                }
+                self.await_uploads(uploads, journal, count - 1);
+            }
+            (Step::Publishing(objects), reply, Some(key)) if self.staged.contains_key(&key) => {
+                self.on_completed(uploads, key, reply)?;
+                self.await_objects(uploads, objects);
             }
             (Step::Committing(journal), ObjectReply::Written(version), _) => {
                 self.adopt(uploads, journal, Some(version))
@@ -172,6 +198,44 @@ impl Committer {
                 self.on_published(uploads, objects, key, reply)?
             }
             _ => return Err(Error::new("A call has a reply of the wrong type")),
+        }
+        Ok(())
+    }
+
+    fn await_uploads(&mut self, uploads: &mut Uploads, journal: Journal, count: usize) {
+        if count == 0 {
+            self.write(uploads, &journal);
+        }
+        self.step = if count == 0 { Step::Committing(journal) } else { Step::Staging(journal, count) };
+    }
+
+    /// The object is read first, because completing an upload has no condition.
+    fn on_completed(&mut self, uploads: &mut Uploads, key: Str, reply: ObjectReply) -> Result<(), Error> {
+        let (staged, is_gone) = self.staged.get_mut(&key).expect("the caller has checked it");
+        let is_written = match &reply {
+            ObjectReply::Found(found, _) => Staged::new(staged.upload.clone(), found) == *staged,
+            other => matches!(other, ObjectReply::Written(_)),
+        };
+        match reply {
+            _ if is_written => {
+                uploads.object_count += 1;
+                self.staged.remove(&key);
+            }
+            ObjectReply::Conflict => {
+                *is_gone = true;
+                uploads.requests.push(&self.name, Request::Get { key, bytes_max: staged.size });
+            }
+            ObjectReply::Missing if *is_gone => {
+                return Err(Error::new(format!(
+                    "The multipart upload of {key} has been aborted. To write its records again, stop the connector, delete {} and set the offset to that in the object's name",
+                    self.key
+                )));
+            }
+            ObjectReply::Missing => {
+                uploads.requests.push(&self.name, Request::Complete { key, upload: staged.upload.clone() })
+            }
+
+            _ => return Err(occupied(&key)),
         }
         Ok(())
     }
@@ -198,7 +262,11 @@ impl Committer {
     fn adopt(&mut self, uploads: &mut Uploads, mut journal: Journal, version: Option<Version>) {
         self.drop_batches(journal.next_offset);
         let objects = mem::take(&mut journal.objects);
-        if objects.is_empty() {
+        for (key, staged) in mem::take(&mut journal.staged) {
+            uploads.requests.push(&self.name, Request::Get { key: key.clone(), bytes_max: staged.size });
+            self.staged.insert(key, (staged, false));
+        }
+        if objects.is_empty() && self.staged.is_empty() {
             self.written_offset = journal.next_offset;
         } else {
             objects.iter().for_each(|(key, content)| self.publish(uploads, key, content));
@@ -242,14 +310,18 @@ impl Committer {
             }
             _ => return Err(occupied(&key)),
         }
-        self.step = if objects.is_empty() {
+        self.await_objects(uploads, objects);
+        Ok(())
+    }
+
+    fn await_objects(&mut self, uploads: &mut Uploads, objects: Objects) {
+        self.step = if objects.is_empty() && self.staged.is_empty() {
             self.publishing_size = 0;
             self.write(uploads, self.journal.as_ref().expect("the objects are those of a journal"));
             Step::Clearing
         } else {
             Step::Publishing(objects)
         };
-        Ok(())
     }
 
     fn unreadable(&self) -> Error {

@@ -3,12 +3,14 @@
 use klamm_connect_api::remote::{Tls, TlsMode};
 use klamm_connect_api::{Access, Config, ConfigDef, ConfigError, Settings};
 use klamm_connect_transforms::PlainJson;
+use klamm_service::config::Typed as _;
 use klamm_service::config::keys::{choice, flag, list, number, password, text};
 use klamm_service::http::header::AUTHORIZATION;
 use klamm_service::http::{HeaderMap, Uri};
 
 use super::Search;
 use super::document::Encoder;
+use super::streams::DataStreams;
 use crate::calls::HttpOptions;
 use crate::class::Dialect;
 use crate::destination::Limits;
@@ -35,8 +37,6 @@ const ACCEPTED: &[&str] = &[
     "log.sensitive.data",
 ];
 const REFUSED: &[(&str, &str)] = &[
-    ("data.stream.type", "none"),
-    ("data.stream.enabled", "false"),
     ("external.resource.usage", "disabled"),
     ("existing.resource.type", "none"),
     ("topic.index.map", ""),
@@ -114,6 +114,7 @@ fn definition(on_null: &'static [&'static str]) -> ConfigDef {
         ),
     ]
     .into_iter()
+    .chain(DataStreams::definition().keys().iter().cloned())
     .fold(ConfigDef::default(), ConfigDef::key)
 }
 
@@ -145,7 +146,8 @@ fn open(definition: &ConfigDef, config: &Config, access: &Access) -> Result<Sear
         urls,
         headers,
         limits,
-        Encoder::new(&settings, PlainJson::is_null_replaced(config)),
+        Encoder::new(&settings, PlainJson::is_null_replaced(config))
+            .with_streams(DataStreams::parse(config)?)?,
         &settings,
     ))
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use klamm_connect_api::{Data, Error, Schema, Settings, SinkRecord, Value};
+use klamm_connect_api::{ConfigError, Data, Error, Schema, Settings, SinkRecord, Value};
 use klamm_connect_transforms::PlainJson;
 use klamm_service::Str;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::mapping;
+use super::streams::DataStreams;
 use crate::destination::Verdict;
 use crate::values;
 
@@ -89,6 +90,7 @@ pub(super) struct Encoder {
     pub(super) is_compact: bool,
     on_null: OnNull,
     drops_invalid: bool,
+    pub(super) streams: Option<DataStreams>,
     replaces_null: bool,
 }
 
@@ -115,7 +117,15 @@ impl Encoder {
             },
             replaces_null,
             drops_invalid: settings.boolean("drop.invalid.message"),
+            streams: None,
         }
+    }
+
+    pub(super) fn with_streams(self, streams: Option<DataStreams>) -> Result<Self, ConfigError> {
+        if streams.is_some() && (self.is_upsert || matches!(self.on_null, OnNull::Delete)) {
+            return Err(ConfigError::new("write.method", "A data stream allows neither upserts nor deletes"));
+        }
+        Ok(Self { streams, ..self })
     }
 
     pub(super) fn encode(&self, consumed: &SinkRecord) -> Result<Document, Verdict> {
@@ -143,24 +153,32 @@ impl Encoder {
 
     fn document(&self, consumed: &SinkRecord, source: IdSource) -> Result<Document, Error> {
         let record = &consumed.record;
-        let (index, id) = (index_name(&record.topic)?, id(consumed, source)?);
+        let stream = self.streams.as_ref().map(|streams| streams.name(&record.topic));
+        let (index, id) = (index_name(stream.as_deref().unwrap_or(&record.topic))?, id(consumed, source)?);
         let uses_schema = !self.ignored_schemas.contains(&record.topic);
         let (operation, before, after) = match record.value.value {
             Value::Null => ("delete", "", ""),
             _ if self.is_upsert && id.is_some() => ("update", r#"{"doc":"#, ",\"doc_as_upsert\":true}\n"),
+            _ if stream.is_some() => ("create", "", "\n"),
             _ => ("index", "", "\n"),
         };
         // An update has no external version, and its internal one may be above the offset of a deletion.
-        let version =
-            (source == IdSource::Key && !self.is_upsert).then(|| self.version(consumed)).transpose()?;
-        let is_versioned = version.is_some();
+        let version = (source == IdSource::Key && !self.is_upsert && stream.is_none())
+            .then(|| self.version(consumed))
+            .transpose()?;
+        let is_versioned = version.is_some() || stream.is_some();
         let action = Action { _index: &index, _id: id.as_deref(), version };
         let mut lines = format!(r#"{{"{operation}":"#).into_bytes();
         serde_json::to_writer(&mut lines, &action).expect("an action is valid JSON");
         lines.extend_from_slice(b"}\n");
         if !record.value.value.is_null() {
             lines.extend_from_slice(before.as_bytes());
+            let start = lines.len();
             self.write_source(&mut lines, &record.value, uses_schema)?;
+            if let Some(streams) = &self.streams {
+                let document = lines.split_off(start);
+                lines.extend(streams.stamp(&document, record.timestamp)?);
+            }
             lines.extend_from_slice(after.as_bytes());
         }
         let is_mapped = uses_schema && matches!(record.value.value, Value::Struct(_));

@@ -3,6 +3,7 @@
 mod config;
 mod document;
 mod mapping;
+mod streams;
 #[cfg(test)]
 mod tests;
 
@@ -144,6 +145,9 @@ impl Search {
     fn prepare(&self, document: &Document) -> Call {
         let path = format!("/{}", web::encoded(document.index.as_bytes()));
         match (self.preparation(document), &document.schema) {
+            (Preparation::Create, _) if self.encoder.streams.is_some() => {
+                self.call(Method::PUT, &format!("/_data_stream{path}"), Vec::new())
+            }
             (Preparation::ReadMapping, _) => self.call(Method::GET, &(path + "/_mapping"), Vec::new()),
             (Preparation::WriteMapping, Some(schema)) => {
                 let mapping = mapping::mapping(schema, self.encoder.is_compact);
@@ -262,6 +266,12 @@ impl Destination for Search {
             (408 | 500.., _) => {
                 self.node += 1;
                 Err(Trouble::Failed(described(), None))
+            }
+            // Without an index template, a write would create an ordinary index.
+            (400, Some(_))
+                if self.encoder.streams.is_some() && described().contains("no matching index template") =>
+            {
+                Err(Trouble::Fatal(described()))
             }
             (200..300 | 400 | 403 | 404, Some(document)) => {
                 self.on_prepared(&document, &response);

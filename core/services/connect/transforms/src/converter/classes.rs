@@ -7,8 +7,21 @@ use crate::converter::{Binary, Converter, Json, Text, registry_options};
 use crate::plugin::{Class, ConverterClass};
 
 /// For keys and values.
-pub(crate) const CLASSES: &[ConverterClass] =
-    &[BOOLEAN, BYTE_ARRAY, DOUBLE, FLOAT, INTEGER, LONG, SHORT, JSON, STRING, AVRO, JSON_SCHEMA, PROTOBUF];
+pub(crate) const CLASSES: &[ConverterClass] = &[
+    BOOLEAN,
+    BYTE_ARRAY,
+    DOUBLE,
+    FLOAT,
+    INTEGER,
+    LONG,
+    SHORT,
+    JSON,
+    STRING,
+    AVRO,
+    JSON_SCHEMA,
+    PROTOBUF,
+    APICURIO,
+];
 
 /// For headers.
 pub(crate) const HEADER_CLASSES: &[ConverterClass] =
@@ -78,4 +91,10 @@ const PROTOBUF: ConverterClass = Class {
     name: "io.confluent.connect.protobuf.ProtobufConverter",
     definition: || registry_options::definition(Format::Protobuf),
     create: |settings, origin| registry_options::create(Format::Protobuf, settings, origin),
+};
+
+const APICURIO: ConverterClass = Class {
+    name: "io.apicurio.registry.utils.converter.AvroConverter",
+    definition: super::apicurio::definition,
+    create: super::apicurio::create,
 };

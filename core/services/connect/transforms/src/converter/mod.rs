@@ -1,5 +1,6 @@
 //! The converters.
 
+mod apicurio;
 mod binary;
 mod classes;
 mod json;

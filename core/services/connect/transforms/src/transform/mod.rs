@@ -20,7 +20,7 @@ use klamm_connect_api::{ConfigDef, Data, Error, Record, Settings};
 
 use crate::plugin::{Class, Invalid, Part, TransformClass};
 use cast::Cast;
-use debezium::{EventRouter, ExtractNewRecordState, TableRouter};
+use debezium::{EventRouter, ExtractNewDocumentState, ExtractNewRecordState, TableRouter};
 use extract_field::ExtractField;
 use flatten::Flatten;
 use headers::{DropHeaders, HeaderFrom, InsertHeader};
@@ -116,6 +116,7 @@ pub(crate) const CLASSES: &[TransformClass] = &[
     class::<TimestampRouter>("org.apache.kafka.connect.transforms.TimestampRouter"),
     class::<ValueToKey>("org.apache.kafka.connect.transforms.ValueToKey"),
     class::<TableRouter>("io.debezium.transforms.ByLogicalTableRouter"),
+    class::<ExtractNewDocumentState>("io.debezium.connector.mongodb.transforms.ExtractNewDocumentState"),
     class::<ExtractNewRecordState>("io.debezium.transforms.ExtractNewRecordState"),
     Class {
         create: |settings, _| Ok(Box::new(TableRouter::with_key_field(settings, "__dbz__sourceIdentifier")?)),

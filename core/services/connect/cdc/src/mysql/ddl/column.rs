@@ -43,6 +43,7 @@ const TYPES: &[(DataType, &[&str])] = &[
     (DataType::Geometry, &["GEOMETRY", "LINESTRING", "POLYGON", "GEOMETRYCOLLECTION", "GEOMCOLLECTION"]),
     (DataType::Geometry, &["MULTIPOINT", "MULTILINESTRING", "MULTIPOLYGON"]),
     (DataType::Vector, &["VECTOR"]),
+    (DataType::VarChar, &["UUID", "INET4", "INET6"]),
 ];
 
 /// Reads what follows the name of a column. Also returns the key that its attributes declare.

@@ -96,6 +96,7 @@ pub(super) fn parse(sql: &str, context: &Context, folds_case: bool) -> Parsed<St
 }
 
 fn create(parser: &mut Parser<'_>) -> Parsed<Statement> {
+    parser.eat("OR REPLACE");
     if parser.eat_any(&["DATABASE", "SCHEMA"]) {
         let keeps_existing = parser.eat("IF NOT EXISTS");
         let name = parser.stored_name()?;
@@ -116,6 +117,7 @@ fn create(parser: &mut Parser<'_>) -> Parsed<Statement> {
     if !parser.eat_any(&["INDEX", "FULLTEXT INDEX", "SPATIAL INDEX"]) {
         return Ok(Statement::Other);
     }
+    parser.eat("IF NOT EXISTS");
     let name = parser.name()?;
     while parser.peek().is_some() && !parser.eat("ON") {
         parser.skip();
@@ -126,12 +128,15 @@ fn create(parser: &mut Parser<'_>) -> Parsed<Statement> {
 }
 
 fn alter(parser: &mut Parser<'_>) -> Parsed<Statement> {
+    parser.eat("ONLINE");
+    parser.eat("IGNORE");
     if parser.eat_any(&["DATABASE", "SCHEMA"]) {
         let options = ["DEFAULT", "CHARACTER", "CHAR", "CHARSET", "COLLATE", "READ"];
         let name =
             if parser.is_at_any(&options) { parser.default_database() } else { parser.stored_name()? };
         Ok(Statement::AlterDatabase { name, charset: database_charset(parser) })
     } else if parser.eat("TABLE") {
+        parser.eat("IF EXISTS");
         Ok(Statement::AlterTable(parser.table_name()?, table::alterations(parser)))
     } else {
         Ok(Statement::Other)
@@ -155,6 +160,7 @@ fn drop(parser: &mut Parser<'_>) -> Parsed<Statement> {
 }
 
 fn rename(parser: &mut Parser<'_>) -> Parsed<(TableId, TableId)> {
+    parser.eat("IF EXISTS");
     let from = parser.table_name()?;
     parser.eat("TO");
     Ok((from, parser.table_name()?))

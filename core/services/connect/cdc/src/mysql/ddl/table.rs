@@ -23,6 +23,8 @@ pub(in crate::mysql) enum Alteration {
         place: Option<Place>,
     },
     DropColumn(Str),
+    /// MariaDB's `IF EXISTS` and `IF NOT EXISTS`: whether the column must exist, and what then happens.
+    If(Str, bool, Vec<Self>),
     RenameColumn(Str, Str),
     SetDefault(Str, Option<Literal>),
     /// With the name of the index, if the statement has one.
@@ -68,8 +70,15 @@ pub(super) fn definition(parser: &mut Parser<'_>) -> Parsed<Vec<Alteration>> {
 /// What follows the name of the table in `ALTER TABLE`.
 pub(super) fn alterations(parser: &mut Parser<'_>) -> Parsed<Vec<Alteration>> {
     let mut all = Vec::new();
+    parser.eat("NOWAIT");
+    if parser.eat("WAIT") {
+        parser.skip();
+    }
     parser.list(|parser| {
-        clause(parser, &mut all)?;
+        match conditional_clause(parser)? {
+            Some(alteration) => all.push(alteration),
+            None => clause(parser, &mut all)?,
+        }
         while !parser.is_at_item_end() {
             // These end the statement with lists of their own.
             if parser.is_at_any(&["PARTITION", "ORDER BY"]) {
@@ -85,6 +94,7 @@ pub(super) fn alterations(parser: &mut Parser<'_>) -> Parsed<Vec<Alteration>> {
 /// The columns of a key, unless it has an expression. `name` applies unless another precedes the columns.
 pub(super) fn key(parser: &mut Parser<'_>, kind: KeyKind, name: Option<Str>) -> Parsed<Option<Alteration>> {
     parser.eat_any(&["KEY", "INDEX"]);
+    parser.eat("IF NOT EXISTS");
     let name = if parser.is_at_symbol('(') || parser.is_at("USING") { name } else { Some(parser.name()?) };
     while !parser.is_at_item_end() && !parser.is_at_symbol('(') {
         parser.skip();
@@ -98,6 +108,7 @@ pub(super) fn key(parser: &mut Parser<'_>, kind: KeyKind, name: Option<Str>) -> 
 }
 
 pub(super) fn drop_index(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
+    parser.eat("IF EXISTS");
     parser.name().map(Alteration::DropIndex).map(Some)
 }
 
@@ -204,4 +215,28 @@ fn rename_clause(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
         parser.eat_symbol('=');
         Ok(Some(Alteration::Rename(parser.table_name()?)))
     }
+}
+
+fn conditional_clause(parser: &mut Parser<'_>) -> Parsed<Option<Alteration>> {
+    let clauses = [
+        ("ADD", "IF NOT EXISTS"),
+        ("DROP", "IF EXISTS"),
+        ("MODIFY", "IF EXISTS"),
+        ("CHANGE", "IF EXISTS"),
+        ("RENAME", "IF EXISTS"),
+    ];
+    let is_next = |(verb, condition): &(&str, &str)| {
+        parser.eat_any(&[&format!("{verb} COLUMN {condition}"), &format!("{verb} {condition}")])
+    };
+    let Some((verb, _)) = clauses.into_iter().find(is_next) else { return Ok(None) };
+
+    let (old, mut then) = (parser.name()?, Vec::new());
+    parser.eat("TO");
+    let new = if matches!(verb, "CHANGE" | "RENAME") { parser.name()? } else { old.clone() };
+    match verb {
+        "DROP" => then.push(Alteration::DropColumn(new)),
+        "RENAME" => then.push(Alteration::RenameColumn(old.clone(), new)),
+        _ => define(parser, Some(old.clone()).filter(|_| verb != "ADD"), new, &mut then)?,
+    }
+    Ok(Some(Alteration::If(old, verb != "ADD", then)))
 }

@@ -1,5 +1,6 @@
 //! Binlog events become change events, and advance the offset and the catalog.
 
+pub(super) mod chunks;
 mod definitions;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use super::captured::{Captured, Mapped};
 use super::catalog::Catalog;
 use super::events::{self, Operation, RowsEvent, content, malformed};
 use super::gtid::Origin;
+use super::mariadb::{self, GtidPosition};
 use super::offset::{Offset, file_order};
 use super::output::{Output, Provenance};
 use super::schema_changes::SchemaChanges;
@@ -40,6 +42,8 @@ pub(super) struct Decoder {
     /// The position after the current event.
     end: u64,
     transaction: Option<Transaction>,
+    /// The file and position of MariaDB's last GTID event on this connection.
+    last_begin: Option<(klamm_wire::Str, u64)>,
 }
 
 /// From its GTID event to its commit. A DDL statement is one without `BEGIN`.
@@ -63,12 +67,14 @@ impl Decoder {
             maps: BTreeMap::new(),
             end: 0,
             transaction: None,
+            last_begin: None,
         }
     }
 
     /// Prepares for a new connection, which sends an open transaction again.
     pub(super) fn rewind(&mut self, out: &mut Output) {
         out.emitter.abandon();
+        (self.end, self.last_begin) = (0, None);
         self.maps.clear();
         (self.transaction, self.from) =
             (None, Provenance { file: self.offset.file.clone(), ..Provenance::default() });
@@ -132,6 +138,13 @@ impl Decoder {
             return self.on_rows(cx, out, &rows);
         }
         match kind {
+            _ if event.kind == mariadb::GTID_EVENT => self.on_mariadb_gtid(out, event)?,
+            _ if mariadb::OTHER_EVENTS.contains(&event.kind) => {}
+            _ if mariadb::COMPRESSED_EVENTS.contains(&event.kind) => {
+                return Err(Error::new(
+                    "The binlog has a compressed event. The server needs log_bin_compress=OFF",
+                ));
+            }
             GTID_EVENT | GTID_TAGGED_LOG_EVENT => self.on_gtid(&content(event, "GTID")?, true)?,
             ANONYMOUS_GTID_EVENT => {
                 let anonymous: AnonymousGtidEvent = content(event, "GTID")?;
@@ -163,7 +176,7 @@ impl Decoder {
 
     /// With GTIDs, the server also names earlier files, whose transactions it skips.
     fn on_rotate(&mut self, event: &RotateEvent<'_>) {
-        self.from.file = event.name().into();
+        (self.from.file, self.end) = (event.name().into(), event.position());
         if file_order(&self.from.file) > file_order(&self.offset.file) {
             self.offset.move_to(&self.from.file, event.position());
         }
@@ -182,10 +195,26 @@ impl Decoder {
         Ok(())
     }
 
+    /// MariaDB writes no `BEGIN`.
+    fn on_mariadb_gtid(&mut self, out: &mut Output, event: &BinlogEvent) -> Result<(), Error> {
+        if self.transaction.is_some() {
+            return Err(Error::new("The binlog has an incomplete transaction"));
+        }
+        let (gtid, begins) =
+            GtidPosition::of_event(event.server_id, &event.body).ok_or_else(|| malformed("GTID"))?;
+
+        self.from.gtid = Some(gtid.to_string().into());
+        self.last_begin = Some((self.from.file.clone(), self.from.position));
+        if begins {
+            self.begin(out, None);
+        }
+        Ok(())
+    }
+
     fn on_query(&mut self, cx: &mut Cx<'_>, out: &mut Output, query: &QueryEvent<'_>) -> Result<(), Error> {
         let text = query.query_raw();
         if text == b"BEGIN" || text.starts_with(b"XA START") {
-            self.begin(out, query.thread_id());
+            self.begin(out, Some(query.thread_id()));
             return Ok(());
         }
         if text.starts_with(b"ROLLBACK") || text.starts_with(b"XA ROLLBACK") {
@@ -204,7 +233,7 @@ impl Decoder {
     }
 
     /// The offset's count of events applies only to the same transaction in the same file. Debezium's offset is at `BEGIN`.
-    fn begin(&mut self, out: &mut Output, thread: u32) {
+    fn begin(&mut self, out: &mut Output, thread: Option<u32>) {
         let Provenance { file, position, gtid, micros, .. } = &self.from;
         let without_gtid = Transaction { start: *position, gtid: None, commit_micros: None, events: None };
         let transaction = self.transaction.get_or_insert(without_gtid);
@@ -214,7 +243,7 @@ impl Decoder {
         }
         let id = || gtid.as_deref().map_or_else(|| format!("file={file},pos={position}"), str::to_owned);
         out.emitter.begin(id, micros / 1000, &mut out.records);
-        self.from.thread = Some(thread);
+        self.from.thread = thread;
     }
 
     fn commit(&mut self, out: &mut Output) {
@@ -228,6 +257,9 @@ impl Decoder {
         let gtid = self.transaction.take().and_then(|transaction| transaction.gtid);
         if let (Some(gtids), Some((origin, number))) = (&mut self.offset.gtids, gtid) {
             gtids.add(origin, number..number.saturating_add(1));
+        }
+        if let Some(position) = &mut self.offset.mariadb_gtids {
+            position.advance(self.from.gtid.as_deref().and_then(GtidPosition::parse).unwrap_or_default());
         }
         self.stamp();
         (self.from.gtid, self.from.thread, self.from.query) = (None, None, None);

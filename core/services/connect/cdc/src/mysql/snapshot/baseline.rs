@@ -16,11 +16,14 @@ use crate::mysql::captured::quoted;
 use crate::mysql::catalog::Catalog;
 use crate::mysql::config::{Locking, SYSTEM_DATABASES, Setup};
 use crate::mysql::ddl::Context;
+use crate::mysql::mariadb::GtidPosition;
 use crate::mysql::offset::Offset;
 use crate::mysql::server::{self, Replied, Server, lacks, results};
 
 /// The server waits for a task that Kafka holds back, and prints definitions in their plain form.
 const SESSION: &str = "SET SESSION sql_mode = '', sql_quote_show_create = 1, max_execution_time = 0, \
+    net_write_timeout = 86400, wait_timeout = 86400";
+const MARIADB_SESSION: &str = "SET SESSION sql_mode = '', sql_quote_show_create = 1, max_statement_time = 0, \
     net_write_timeout = 86400, wait_timeout = 86400";
 const ISOLATION: &str = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
 const DATABASES: &str =
@@ -61,6 +64,8 @@ enum Stage {
     LockingTables,
     Describing,
     Beginning,
+    /// Asks MariaDB for the GTIDs at the position.
+    Translating,
     Unlocking,
 }
 
@@ -68,7 +73,7 @@ impl Positioning {
     pub(in crate::mysql) fn start(setup: Arc<Setup>, server: Box<Server>) -> (Self, SqlCall) {
         let call = SqlCall::Execute(
             server.session.clone(),
-            [SESSION, ISOLATION, DATABASES, TABLES].map(Statement::new).into(),
+            [session_settings(&server), ISOLATION, DATABASES, TABLES].map(Statement::new).into(),
         );
         let baseline = Baseline {
             offset: Offset::default(),
@@ -94,7 +99,7 @@ impl Positioning {
                 self.stage = Stage::LockingAll;
                 Ok(execute(
                     self.baseline.lock.insert(outcome(reply)?),
-                    [SESSION, &timeout, "FLUSH TABLES WITH READ LOCK"],
+                    [session_settings(&self.server), &timeout, "FLUSH TABLES WITH READ LOCK"],
                 ))
             }
             Stage::LockingAll | Stage::LockingTables => match outcome::<Vec<Rows>>(reply) {
@@ -108,6 +113,13 @@ impl Positioning {
             },
             Stage::Describing => self.on_described(reply).map(|()| self.describe()),
             Stage::Beginning => self.on_begun(&outcome::<Vec<Rows>>(reply).map_err(failure)?),
+            Stage::Translating => {
+                let [rows] = results(reply)?;
+                let text = rows.row(0).and_then(|row| row.text(0));
+                self.baseline.offset.mariadb_gtids =
+                    text.map(|text| GtidPosition::parse(text).unwrap_or_default());
+                self.unlock()
+            }
             Stage::Unlocking => {
                 results::<1>(reply)?;
                 self.baseline.lock = None;
@@ -158,8 +170,7 @@ impl Positioning {
             return execute(session, self.undescribed.iter().rev().take(TABLES_PER_CALL).map(show));
         }
         self.stage = Stage::Beginning;
-        let status =
-            if self.server.has_new_statements() { "SHOW BINARY LOG STATUS" } else { "SHOW MASTER STATUS" };
+        let status = self.server.status_query();
         let begin = [status, "START TRANSACTION WITH CONSISTENT SNAPSHOT", "SAVEPOINT snapshot", TABLES];
         let unlocked = self.baseline.captured.iter().filter(|_| self.baseline.lock.is_none());
         execute(session, begin.map(String::from).into_iter().chain(unlocked.map(show)))
@@ -205,6 +216,18 @@ impl Positioning {
             is_in_snapshot: true,
             ..Offset::default()
         };
+        if self.server.session.is_mariadb() {
+            let Offset { file, position, .. } = &self.baseline.offset;
+            self.stage = Stage::Translating;
+            return Ok(execute(
+                &self.baseline.session,
+                [format!("SELECT BINLOG_GTID_POS('{}', {position})", file.replace('\'', "''"))],
+            ));
+        }
+        self.unlock()
+    }
+
+    fn unlock(&mut self) -> Result<Step<Box<Baseline>>, Error> {
         match &self.baseline.lock {
             Some(lock) if self.setup.locking == Locking::Minimal => {
                 self.stage = Stage::Unlocking;
@@ -229,4 +252,8 @@ impl Positioning {
         let keep = |id| self.setup.captures(&id).map(|is_captured| is_captured.then_some(id)).transpose();
         self.ids(tables).into_iter().filter_map(keep).collect()
     }
+}
+
+fn session_settings(server: &Server) -> &'static str {
+    if server.session.is_mariadb() { MARIADB_SESSION } else { SESSION }
 }

@@ -1,7 +1,9 @@
 //! Debezium's transforms of change events.
 
+mod document;
 mod event_router;
 mod names;
+mod new_document_state;
 mod new_record_state;
 mod payload;
 mod table_router;
@@ -9,8 +11,10 @@ mod table_router;
 use klamm_connect_api::{ConfigKey, ConfigType, Data, Error, Schema, Validator, Value};
 
 use crate::transform::fields;
+pub use document::extended_json;
 pub(super) use event_router::EventRouter;
 pub use names::NameAdjustment;
+pub(super) use new_document_state::ExtractNewDocumentState;
 pub(super) use new_record_state::ExtractNewRecordState;
 pub(super) use table_router::TableRouter;
 

@@ -22,15 +22,15 @@ const DELETED: &str = "__deleted";
 
 #[derive(Clone, Debug)]
 pub(in crate::transform) struct ExtractNewRecordState {
-    rules: Rules,
+    pub(super) rules: Rules,
     route_field: Option<Str>,
     dropping: Option<Dropping>,
     plans: SchemaCache<Plan>,
 }
 
 #[derive(Clone, Debug)]
-struct Rules {
-    deletes: Deletes,
+pub(super) struct Rules {
+    pub(super) deletes: Deletes,
     keeps_tombstones: bool,
     defaults: Defaults,
     fields: Vec<Reference>,
@@ -39,7 +39,7 @@ struct Rules {
 
 /// What a delete event becomes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Deletes {
+pub(super) enum Deletes {
     Dropped,
     /// A null with the schema of the row.
     Null,
@@ -208,7 +208,23 @@ impl ExtractNewRecordState {
 }
 
 impl Rules {
-    fn tombstone(&self, record: &mut Record) -> Outcome {
+    /// The fields, and the headers, that are added from a change event.
+    pub(super) fn additions(&self, schema: &Schema, envelope: &[Value]) -> Result<[Vec<Header>; 2], Error> {
+        let mut growth = Growth::default();
+        let mut copy = |references: &[Reference]| -> Result<Vec<Header>, Error> {
+            let found = references.iter().filter_map(|reference| reference.resolve(schema).transpose());
+            found
+                .map(|found| {
+                    found.and_then(|addition| {
+                        Ok(Header { data: addition.copy(envelope, &mut growth)?, name: addition.field.name })
+                    })
+                })
+                .collect()
+        };
+        Ok([copy(&self.fields)?, copy(&self.headers)?])
+    }
+
+    pub(super) fn tombstone(&self, record: &mut Record) -> Outcome {
         if !self.keeps_tombstones {
             return Outcome::Drop;
         }
