@@ -1,4 +1,4 @@
-"""Writes the tables and charts of docs/operate/performance.md from the figures of every round.
+"""Writes the tables and charts of docs/operate/benchmarks.md from the figures of every round.
 
 A table replaces the text between the lines `<!-- compare: NAME -->` and `<!-- end -->`; `NAMES` lists the names.
 """
@@ -14,7 +14,7 @@ from comparison import summaries, tables
 from harness import install
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-DOCUMENT = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(HERE))), "docs", "operate", "performance.md")
+DOCUMENT = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(HERE))), "docs", "operate", "benchmarks.md")
 PICTURES = os.path.join(os.path.dirname(DOCUMENT), "performance")
 MATPLOTLIB = "matplotlib==3.11.2"
 

@@ -11,7 +11,7 @@ use klamm_connect_cdc::mysql::calls::{Binlog, BinlogCall, BinlogEvent, BinlogEve
 use klamm_connect_database::{SqlError, SqlErrorKind, Target};
 use klamm_service::CallError;
 use mysql_async::binlog::BinlogChecksumAlg;
-use mysql_async::binlog::EventType::FORMAT_DESCRIPTION_EVENT;
+use mysql_async::binlog::EventType::{FORMAT_DESCRIPTION_EVENT, ROTATE_EVENT};
 use mysql_async::binlog::events::Event;
 use mysql_async::prelude::Queryable as _;
 use mysql_async::{BinlogStream, BinlogStreamRequest, GnoInterval, Sid};
@@ -135,6 +135,24 @@ fn checked(event: &Event) -> Result<BinlogEvent, SqlError> {
         server_id: header.server_id(),
         size: header.event_size(),
         end: header.log_pos(),
-        body: Bytes::copy_from_slice(event.data()),
+        body: Bytes::copy_from_slice(body(event)),
     })
+}
+
+/// MariaDB's first event has a checksum, although the event that announces checksums follows it.
+fn body(event: &Event) -> &[u8] {
+    let header = event.header();
+    let is_first = header.event_type_raw() == ROTATE_EVENT as u8 && header.timestamp() == 0;
+    let Some((body, checksum)) = event.data().split_last_chunk().filter(|_| is_first) else {
+        return event.data();
+    };
+    let numbers = [header.server_id(), header.event_size(), header.log_pos()].map(u32::to_le_bytes);
+    let whole = [
+        &[0, 0, 0, 0, header.event_type_raw()],
+        numbers.as_flattened(),
+        &header.flags_raw().to_le_bytes(),
+        body,
+    ]
+    .concat();
+    if crc32fast::hash(&whole) == u32::from_le_bytes(*checksum) { body } else { event.data() }
 }

@@ -79,7 +79,7 @@ def types():
     sql(f"CREATE TABLE `a\\`b` ({', '.join(f'{name} {column[2]}' for name, column in columns.items())}) ENGINE MergeTree ORDER BY l")
     schemas, values = ({name: column[index] for name, column in columns.items()} for index in (0, 1))
     rig().produce("types", [(None, {"schema": struct("row", schemas), "payload": values})])
-    with rig().connector("types", {**sink("types"), **converters(True), "topic2TableMap": "types=a`b"}):
+    with rig().connector("types", {**sink("types"), "value.converter.schemas.enable": "true", "topic2TableMap": "types=a`b"}):
         rig().reaches("types", lambda: sql("SELECT * FROM `a\\`b`"), ["\t".join(column[3] for column in columns.values())])
 
 

@@ -57,7 +57,7 @@ def refused():
     keys = {"document.id.strategy": "ProvidedInKeyStrategy", "delete.on.null.values": "true", **dead_letters("strict")}
     with rig().connector("strict", {**plain_sink("strict"), **keys}):
         rig().reaches("strict", lambda: list(copy.find()), [{"_id": 3, "n": 3}, {"_id": 5, "n": 5}])
-        rig().reaches("strict", lambda: [letter["key"]["_id"] for letter in rig().events("strict-dead")], [2, 4, 3])
+        rig().reaches("strict", lambda: [letter["key"]["_id"] for letter in rig().events("strict-dead")], [2, 4, {"$gt": 0}, 3])
 
 
 @check("contract-short")

@@ -15,7 +15,7 @@ class Mosquitto(Process):
     def __init__(self):
         super().__init__()
         self.prefix, self.tls, self.tls_port = conda("mosquitto", "mosquitto"), Certificates(), free_port()
-        subprocess.run([f"{self.prefix}/bin/mosquitto_passwd", "-bc", self.data, "user", "secret"], check=True, capture_output=True)
+        subprocess.run([f"{self.prefix}/bin/mosquitto_passwd", "-b", "-c", self.data, "user", "secret"], check=True, capture_output=True)
         lines = [f"user {getpass.getuser()}", "allow_anonymous true", f"password_file {self.data}", "max_queued_messages 100000", "log_type all",
                  f"listener {self.port} {HOST}", f"listener {self.tls_port} {HOST}", f"certfile {self.tls.certificate}", f"keyfile {self.tls.key}"]
         self.command = [f"{self.prefix}/sbin/mosquitto", "-c", write(f"{self.port}.conf", "\n".join(lines) + "\n")]

@@ -16,6 +16,7 @@ from check import check, equal, main, true
 
 BINLOG = ("--log-bin=binlog", "--binlog-format=ROW", "--log-slave-updates")
 SERVERS = {"postgres": Postgres, "mysql": Mysql, "positions": lambda: Mysql("--gtid-mode=OFF"), "mariadb": functools.partial(Mariadb, *BINLOG)}
+PROGRESS = "klamm_incremental_snapshot"
 server_ids = itertools.count(100)
 
 
@@ -69,9 +70,9 @@ def under_load(kind):
     with rig().connector(name, {**keys, "incremental.snapshot.chunk.size": 7}):
         signal(database, name)
         with load(step, pause=0.05):
-            until(lambda: '"after":["' in rig().offset(name).get("klamm_incremental_snapshot", ""), "it has read a chunk")
+            until(lambda: '"after":["' in rig().offset(name).get(PROGRESS, ""), "it has read a chunk")
             rig().crash()
-            until(lambda: "completed an incremental snapshot" in rig().worker.log(), "the next worker completes it", seconds=200)
+            until(lambda: '"after"' not in (rig().offset(name) or {PROGRESS: '"after"'}).get(PROGRESS, ""), "the next worker completes it", pause=1)
         await_copy(database, name)
     reads, last = [change["id"] for change in changes(name) if change["source"]["snapshot"] == "incremental"], {}
     true(reads == sorted(set(reads)) and len(reads) > 4_000, "a row was read twice")

@@ -139,7 +139,12 @@ fn compare(cx: &mut Cx<'_, ()>, name: &str, wish: &Wish, found: &Value) -> Optio
     let differs =
         |text: &str, request| Some(Difference { text: format!("the connector {name} {text}"), request });
     let config = serde_json::to_value(&wish.config).expect("a map of strings");
-    if found["info"]["config"] != config {
+    let mut shown = found["info"]["config"].clone();
+    for (key, secret) in shown.as_object_mut().into_iter().flatten().filter(|(_, value)| *value == "[hidden]")
+    {
+        *secret = config[key].clone();
+    }
+    if shown != config {
         return differs(
             "lacks its configuration",
             Some((Method::PUT, format!("/connectors/{name}/config"), config.to_string())),

@@ -194,11 +194,13 @@ impl Encoder {
         }
     }
 
-    /// No two attempts have the same path.
-    fn path(&self, directory: &str, number: usize, extension: &str) -> Str {
+    /// No two attempts have the same path. The names have Java's form, because a table bucket refuses others.
+    fn path(&self, directory: &str, prefix: &str, suffix: &str) -> Str {
+        let id = self.snapshot_id;
+        let uuid = format!("{:08x}-{:04x}-4000-8000-{:012x}", id >> 32, id >> 16 & 0xffff, id & 0xffff);
         let default = format!("{}/{directory}", self.table.location.trim_end_matches('/'));
         let directory = self.table.properties.get(&format!("write.{directory}.path")).unwrap_or(&default);
-        format!("{}/{:016x}-{number}.{extension}", directory.trim_end_matches('/'), self.snapshot_id).into()
+        format!("{}/{prefix}{uuid}{suffix}", directory.trim_end_matches('/')).into()
     }
 
     fn file(
@@ -211,7 +213,11 @@ impl Encoder {
     ) -> Result<Added, Error> {
         let codec = self.table.properties.get("write.parquet.compression-codec").map_or("", String::as_str);
         let (bytes, statistics) = files::write(columns, rows, codec).map_err(Error::new)?;
-        let file = File { content, path: self.path("data", encoded.objects.len(), "parquet"), partition };
+        let file = File {
+            content,
+            path: self.path("data", "", &format!("-{:05}.parquet", encoded.objects.len())),
+            partition,
+        };
 
         encoded.objects.push((file.path.clone(), Content(bytes.clone())));
         Ok(Added { file, rows: rows.len() as i64, bytes: bytes.len() as i64, statistics })
@@ -229,7 +235,9 @@ impl Encoder {
             parent_snapshot_id: table.snapshot_id(),
             sequence_number: table.last_sequence_number.saturating_add(1),
             timestamp_ms: self.now_ms.max(table.last_updated_ms),
-            manifest_list: self.path("metadata", 0, "list.avro").to_string(),
+            manifest_list: self
+                .path("metadata", &format!("snap-{}-1-", self.snapshot_id), ".avro")
+                .to_string(),
             summary: summary(table.snapshot(), added),
             schema_id: Some(table.current_schema_id),
         };
@@ -238,7 +246,7 @@ impl Encoder {
         for files in added.chunk_by(|one, next| {
             (one.file.content, one.file.partition.0) == (next.file.content, next.file.partition.0)
         }) {
-            let path = self.path("metadata", objects.len(), "avro");
+            let path = self.path("metadata", "", &format!("-m{}.avro", objects.len()));
             let (bytes, entry) = manifest::write_manifest(table, &snapshot, &path, files)?;
             objects.push((path, Content(bytes)));
             listed.push(entry);

@@ -37,6 +37,11 @@ pub(super) fn equal(fields: impl IntoIterator<Item = (String, Bson)>) -> Result<
 }
 
 pub(super) fn by_id(id: Bson) -> Result<Document, Error> {
+    if id.as_document().is_some_and(|fields| {
+        fields.keys().any(|name| name.starts_with('$') && !["$ref", "$id", "$db"].contains(&&**name))
+    }) {
+        return Err(Error::data("The names in an _id must not start with $"));
+    }
     equal([(ID.into(), id)])
 }
 

@@ -17,8 +17,8 @@ use crate::budget::Growth;
 pub fn extended_json(text: &str) -> Result<Json, Error> {
     let parsed = serde_json::from_str(text).or_else(|_| serde_json::from_str(&wrap_non_finite(text)));
     let mut json = parsed.map_err(|error| Error::data(format!("A document is not valid JSON: {error}")))?;
-    if text.contains("\"$options\"") {
-        rewrite_patterns(&mut json);
+    if text.contains("\"$options\"") || text.contains("\"$type\"") {
+        rewrite_legacy_forms(&mut json);
     }
     Ok(json)
 }
@@ -38,14 +38,17 @@ fn wrap_non_finite(mut rest: &str) -> String {
     out
 }
 
-fn rewrite_patterns(json: &mut Json) {
+fn rewrite_legacy_forms(json: &mut Json) {
     match json {
         Json::Object(fields) if fields.keys().eq(["$regex", "$options"]) => {
             *json =
                 json!({"$regularExpression": {"pattern": fields["$regex"], "options": fields["$options"]}})
         }
-        Json::Object(fields) => fields.values_mut().for_each(rewrite_patterns),
-        Json::Array(elements) => elements.iter_mut().for_each(rewrite_patterns),
+        Json::Object(fields) if fields.keys().eq(["$binary", "$type"]) => {
+            *json = json!({"$binary": {"base64": fields["$binary"], "subType": fields["$type"]}});
+        }
+        Json::Object(fields) => fields.values_mut().for_each(rewrite_legacy_forms),
+        Json::Array(elements) => elements.iter_mut().for_each(rewrite_legacy_forms),
         _ => {}
     }
 }
