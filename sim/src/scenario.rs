@@ -11,7 +11,7 @@ mod fates;
 mod faults;
 mod library;
 mod loads;
-mod measure;
+pub(crate) mod measure;
 mod parse;
 mod pasted;
 mod play;

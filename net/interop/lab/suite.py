@@ -85,6 +85,17 @@ def go_to(browser, caption):
     settle(browser)
 
 
+@check("pictures-show-their-lessons", 240)
+def lessons():
+    """The last picture of each lesson has its subject."""
+    for lesson, selector, text in [("rebalance", ".flag.group", "group work 4"), ("last-stable-offset", ".cell.aborted", "r1"),
+                                   ("last-stable-offset", ".flag.stable", "LSO 4"), ("zombie-fencing", ".cell.committed", "payments"),
+                                   ("quorum-election", ".voter.leader", "Quorum epoch"), ("compaction", ".cell.gap", "0–16")]:
+        with window(f"scenario={lesson}") as browser:
+            go_to(browser, "Final state")
+            true(text in browser.text(selector), f"{lesson} shows {browser.text(selector)}")
+
+
 @check("forwards-and-back")
 def forwards_and_back():
     """A step back undoes a step, and the address leads to the same hash."""
@@ -149,13 +160,13 @@ def picture():
     """Partitions, unsynced, lost and truncated records are drawn, and the three verdicts differ in colour and in words."""
     verdict = "const it = document.querySelector('#verdict .outcome'); return [getComputedStyle(it).backgroundColor, it.firstChild.innerText]"
     with window("scenario=acks-one") as browser:
-        true("b and c. acks=1 allows this" in browser.text("#verdict .allowed"), "the verdict names the records and the setting")
+        true("r2 and r3. acks=1 allows this" in browser.text("#verdict .allowed"), "the verdict names the records and the setting")
         verdicts = [browser.run(verdict)]
         equal((count(browser, ".link"), count(browser, ".link.faulty")), (3, 0), "links at the start")
         go_to(browser, "Network partition")
         equal(browser.run("return [...document.querySelectorAll('.link.faulty')].map((link) => link.dataset.link)"), ["n0 n1", "n0 n2"], "broken links")
         true("partitioned" in browser.text(".faults"), "a broken link has a label")
-        go_to(browser, "n0 appends b and c")
+        go_to(browser, "n0 appends r2 and r3")
         equal(count(browser, ".machines .watermark ~ .cell.unsynced"), 2, "unsynced records after the high watermark")
         go_to(browser, "are lost")
         equal(count(browser, "[data-host=n0] .cell.lost"), 2, "lost records in the old leader's log")
@@ -172,7 +183,7 @@ def picture():
         equal([len(set(part)) for part in zip(*verdicts)], [3, 3], "different colours and labels")
         browser.go(f"{ADDRESS}#scenario=acks-zero")
         until(lambda: "acks=0 allows this" in browser.text("#verdict"), "the verdict of acks=0")
-        go_to(browser, "p sends b")
+        go_to(browser, "p1 sends r2")
         true("no acknowledgement requested" in browser.text(".clients"), "a producer with acks=0 receives no response")
 
 

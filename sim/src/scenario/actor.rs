@@ -199,6 +199,19 @@ pub struct Actor {
 }
 
 impl Actor {
+    /// A saved session may have its former name, which is still its client id.
+    pub(crate) fn is_called(&self, name: &str) -> bool {
+        self.name == name || *self.client_id() == *name
+    }
+
+    /// Its transactional id, producer id and producer epoch.
+    pub(crate) fn transactional_identity(&self) -> Option<(&str, i64, i16)> {
+        let (ClientKind::Transactor { id, .. }, Some((producer, epoch))) = (&self.kind, self.identity) else {
+            return None;
+        };
+        Some((id, producer, epoch))
+    }
+
     /// A client of the script.
     pub(super) fn new(
         seed: u64,

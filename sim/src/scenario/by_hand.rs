@@ -55,7 +55,7 @@ pub(crate) fn read_by_hand(world: &mut World, name: &str) -> Result<(), String> 
 /// The actor of that name, if it waits for nothing.
 fn free_client(world: &mut World, name: &str) -> Result<usize, String> {
     let found =
-        world.clients().position(|client| client.as_actor().is_some_and(|actor| actor.name() == name));
+        world.clients().position(|client| client.as_actor().is_some_and(|actor| actor.is_called(name)));
     let client = found.ok_or_else(|| format!("there is no scripted client named {name}"))?;
     if actor_at(world, client).is_busy() {
         return Err(format!("{name} is still waiting for another response"));

@@ -78,11 +78,11 @@ mod tests {
             told.collect::<Vec<_>>().join("\n")
         };
         assert_eq!(fates("acks-one").matches("lost (allowed by the settings)").count(), 2);
-        assert!(fates("acks-one").starts_with("a  acknowledged, in the log at offset 0"));
+        assert!(fates("acks-one").starts_with("r1  acknowledged, in the log at offset 0"));
         assert!(fates("retry-without-idempotence").contains("2 times, at offsets 0 and 1"));
         let hidden = fates("last-stable-offset");
         assert!(
-            hidden.contains("a  in no committed transaction") && hidden.contains("b  committed"),
+            hidden.contains("r1  in no committed transaction") && hidden.contains("r2  committed"),
             "{hidden}"
         );
     }

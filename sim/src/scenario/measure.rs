@@ -237,6 +237,17 @@ fn committed(world: &World, group: &Str, partition: PartitionId) -> Option<Offse
     of_group.filter_map(|actor| actor.commits.get(&partition)).max().map(|(_, offset)| *offset)
 }
 
+/// The same for all groups.
+pub(crate) fn committed_offsets(
+    world: &World,
+    partition: PartitionId,
+) -> std::collections::BTreeMap<&str, Offset> {
+    let actors = (0..world.client_count()).filter_map(|client| world.client(client).actor());
+    actors
+        .filter_map(|actor| Some((&*actor.me.group, committed(world, &actor.me.group, partition)?)))
+        .collect()
+}
+
 /// What a machine's log of a partition holds, as the running system sees it; markers are left out.
 fn records(world: &World, partition: &TopicPartition, node: NodeId) -> Vec<(Offset, RecordId)> {
     let Some(log) = world.replicas.log_named(node, partition) else { return Vec::new() };

@@ -8,6 +8,7 @@
 //!                            ▲ messages: JSON in, JSON out, for pages and whoever else has no Rust
 //! ```
 
+mod annotations;
 mod compare;
 mod json;
 mod less;

@@ -34,32 +34,37 @@ fn each_step_shows_what_its_caption_says() {
     let mut at = |caption| picture(&mut lab, &answer, caption);
     let start = at("Initial state");
     assert_eq!((&start["links"], &start["clients"][0]["sent"]), (&json!([]), &json!([])));
-    // The script sends b and c after the same event, but in the next step.
+    // The script sends r2 and r3 after the same event, but in the next step.
     let partitioned = at("Network partition between n0 and n1, n2");
     assert_eq!(partitioned["links"].as_array().map(Vec::len), Some(4));
-    assert_eq!(partitioned["clients"][0]["sent"], json!([["a", true]]));
-    let sent = at("p sends b and c to n0");
+    assert_eq!(partitioned["clients"][0]["sent"], json!([["r1", true]]));
+    let sent = at("p1 sends r2 and r3 to n0");
     assert_eq!(sent["event"], partitioned["event"]);
-    assert!(sent["messages"].as_array().expect("a list").iter().any(|it| it["records"] == json!(["b", "c"])));
-    assert_eq!(at("p receives the acknowledgement for b and c")["partitions"][0]["lost"], json!([]));
-    assert_eq!(at("The acknowledged records b and c are lost")["partitions"][0]["lost"], json!(["b", "c"]));
-    let truncated = json!([{ "node": 0, "batch": [1, 3, 0, ["b", "c"]], "truncated": true }]);
-    assert_eq!(at("n0 truncates b and c from t-0")["partitions"][0]["removed"], truncated);
-    assert_eq!(at("Final state")["clients"][1]["read"], json!(["a", "d"]));
+    assert!(
+        sent["messages"].as_array().expect("a list").iter().any(|it| it["records"] == json!(["r2", "r3"]))
+    );
+    assert_eq!(at("p1 receives the acknowledgement for r2 and r3")["partitions"][0]["lost"], json!([]));
+    assert_eq!(
+        at("The acknowledged records r2 and r3 are lost")["partitions"][0]["lost"],
+        json!(["r2", "r3"])
+    );
+    let truncated = json!([{ "node": 0, "batch": [1, 3, 0, ["r2", "r3"]], "truncated": true }]);
+    assert_eq!(at("n0 truncates r2 and r3 from t-0")["partitions"][0]["removed"], truncated);
+    assert_eq!(at("Final state")["clients"][1]["read"], json!(["r1", "r4"]));
 }
 
 #[test]
 fn an_error_keeps_its_step_when_the_client_continues() {
     let (_, answer) = begin("scenario=zombie-fencing");
     let captions = texts(&answer["worlds"][0]["steps"]);
-    assert!(captions.contains(&"zombie receives INVALID_PRODUCER_EPOCH for c"), "{captions:#?}");
+    assert!(captions.contains(&"zombie receives INVALID_PRODUCER_EPOCH for r3"), "{captions:#?}");
 }
 
 #[test]
 fn a_retry_names_its_records() {
     let (_, answer) = begin("scenario=idempotence");
     let captions = texts(&answer["worlds"][0]["steps"]);
-    for caption in ["p sends a to n0 again", "p receives the acknowledgement for a"] {
+    for caption in ["p1 sends r1 to n0 again", "p1 receives the acknowledgement for r1"] {
         assert!(captions.contains(&caption), "{captions:#?}");
     }
 }
@@ -69,8 +74,8 @@ fn verdicts_name_the_lost_records_and_the_setting() {
     for (plot, kind, lost, detail) in [
         ("scenario=acks-all", "safe", json!([]), ""),
         ("scenario=acks-zero", "allowed", json!([]), "acks=0 allows this"),
-        ("scenario=acks-one", "allowed", json!(["b", "c"]), "acks=1 allows this"),
-        ("scenario=unclean-election", "allowed", json!(["b"]), "unclean.leader.election.enable=true allows"),
+        ("scenario=acks-one", "allowed", json!(["r2", "r3"]), "acks=1 allows this"),
+        ("scenario=unclean-election", "allowed", json!(["r2"]), "unclean.leader.election.enable=true allows"),
     ] {
         let verdict = begin(plot).1["worlds"][0]["verdict"].take();
         assert_eq!((&verdict["kind"], &verdict["lost"]), (&json!(kind), &lost), "{plot}: {verdict}");
@@ -83,12 +88,12 @@ fn verdicts_name_the_lost_records_and_the_setting() {
 #[test]
 fn a_branch_is_named_by_its_fault_and_differs_at_the_first_visible_step() {
     let (mut lab, answer) = begin("scenario=acks-one");
-    let sent = picture(&mut lab, &answer, "p sends b and c to n0");
+    let sent = picture(&mut lab, &answer, "p1 sends r2 and r3 to n0");
     let message = sent["messages"].as_array().and_then(|all| all.last()).expect("the request");
     let what = format!("lose {}", message["name"].as_str().expect("a name"));
     let both = ask(&mut lab, &json!({ "do": "branch", "what": what }));
-    assert_eq!(both["worlds"][1]["actions"], json!(["Produce request b, c from p to n0 dropped"]));
-    assert_eq!(both["difference"]["first"][0]["text"], "n0 appends b and c to its log of t-0");
+    assert_eq!(both["worlds"][1]["actions"], json!(["Produce request r2, r3 from p1 to n0 dropped"]));
+    assert_eq!(both["difference"]["first"][0]["text"], "n0 appends r2 and r3 to its log of t-0");
 }
 
 #[test]

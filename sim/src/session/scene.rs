@@ -4,6 +4,7 @@ use klamm_core::config::FlushPolicy;
 use klamm_core::edge::ListenerKind;
 use serde_json::{Value, json};
 
+use super::annotations;
 use super::json as shown;
 use super::state::{State, host_text};
 use super::story::{Removed, Story};
@@ -43,6 +44,7 @@ pub(super) struct Scene {
     partitions: Vec<Value>,
     /// The same for `state.clients`.
     clients: Vec<Value>,
+    quorum: Value,
 }
 
 impl Scene {
@@ -50,7 +52,11 @@ impl Scene {
         let state = State::of(world, tape);
         let partitions = state.partitions.iter().map(|it| partition(world, tape, story, &it.name)).collect();
         let clients = (0..state.clients.len()).map(|index| client(world, tape, story, index)).collect();
-        Self { state, links: link_faults(world), partitions, clients }
+        let quorum = annotations::quorum(
+            world,
+            state.partitions.iter().find(|it| it.name.starts_with(klamm_core::types::METADATA_TOPIC)),
+        );
+        Self { quorum, state, links: link_faults(world), partitions, clients }
     }
 
     /// The JSON of the state, with the additional fields. `is_whole` includes internal topics and routine messages.
@@ -60,6 +66,7 @@ impl Scene {
         let partitions = partitions.filter(|(partition, _)| is_whole || !partition.is_internal);
         extend(&mut json["partitions"], partitions.map(|(_, more)| more));
         extend(&mut json["clients"], self.clients.iter());
+        json["quorum"] = self.quorum.clone();
         json["links"] = self.links.iter().map(link).collect();
         let quorum =
             self.state.partitions.iter().find(|it| it.name.starts_with(klamm_core::types::METADATA_TOPIC));
@@ -116,6 +123,8 @@ fn partition(world: &World, tape: &Tape, story: &Story, name: &str) -> Value {
         "removed": removed.collect::<Vec<_>>(),
         "lost": lost.take(LOST_MAX).map(|lost| &lost.name).collect::<Vec<_>>(),
         "settings": settings,
+        "notes": annotations::replicas(world, truth),
+        "groups": truth.workload.map(|partition| crate::scenario::measure::committed_offsets(world, partition)),
     });
     if let Some(isr) = story.isr_at(place, event) {
         json["isr"] = json!(isr);
@@ -133,6 +142,7 @@ fn client(world: &World, tape: &Tape, story: &Story, index: usize) -> Value {
     let read = world.client(index).actor().into_iter().flat_map(|actor| actor.all_read());
     json!({
         "sent": newest(story.sent_by(index).iter().filter_map(record).collect()),
+        "epoch": world.client(index).actor().and_then(|actor| actor.transactional_identity()).map(|(.., epoch)| epoch),
         "read": newest(read.map(|id| tape.label(*id).into()).collect()),
     })
 }

@@ -206,7 +206,7 @@ impl Next {
                 return Ok(vec![Host::Node(node)]);
             }
             let is_called =
-                |client: &usize| world.client(*client).actor().is_some_and(|it| it.name() == *name);
+                |client: &usize| world.client(*client).actor().is_some_and(|it| it.is_called(name));
             let client = (0..world.client_count()).find(is_called);
             client
                 .map(|client| vec![Host::Client(client)])

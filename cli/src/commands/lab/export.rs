@@ -13,6 +13,8 @@ use crate::render::print_line;
 /// Where cargo puts the module, seen from the root of the repository.
 const MODULE: &str = "target/wasm32-unknown-unknown/release/klamm_sim_wasm.wasm";
 const BUILD: &str = "cargo build --release -p klamm-sim-wasm --target wasm32-unknown-unknown";
+/// Where the archive for courses has the module, from the directory of the program.
+const INSTALLED: &str = "../share/klamm/klamm_sim_wasm.wasm";
 
 /// Writes the page into a folder, with the simulator as a WebAssembly module.
 #[derive(Debug, Args)]
@@ -26,7 +28,10 @@ pub(super) struct Export {
 
 impl Export {
     pub(super) fn run(&self, context: &Context) -> Outcome {
-        let module = fs::read(&self.module).map_err(|error| {
+        let installed =
+            std::env::current_exe().ok().and_then(|program| Some(program.parent()?.join(INSTALLED)));
+        let installed = installed.filter(|path| self.module == Path::new(MODULE) && path.exists());
+        let module = fs::read(installed.as_ref().unwrap_or(&self.module)).map_err(|error| {
             let what = format!("cannot read the simulator's module {}", self.module.display());
             Failure::new(Exit::Usage, what, error).next(format!("build it in Klamm's repository: {BUILD}"))
         })?;

@@ -2,7 +2,7 @@
 
 import { el } from "./parts.js";
 
-/** @import { Batch, Partition, Replica, State } from "./talk.js" */
+/** @import { Batch, Note, Partition, Replica, State, Voter } from "./talk.js" */
 /** @typedef {{name: string, base: number, end: number, epoch: number}} Cell */
 
 /** The number of epoch colours in the style sheet. */
@@ -58,8 +58,16 @@ function cellsOf([base, end, epoch, names]) {
  * @param {Cell} cell
  * @param {string[]} classes
  * @param {string} status
+ * @param {Note} [note]
  */
-function drawCell({ name, base, end, epoch }, classes, status) {
+function drawCell({ name, base, end, epoch }, classes, status, note) {
+  if (note?.transaction) {
+    const [id, producerEpoch, outcome] = note.transaction;
+    const label = `${name}: offset ${base}, transactional id ${id}, producer epoch ${producerEpoch}, ${outcome}`;
+    return el("li", { class: ["cell transactional", outcome, ...classes].join(" "), title: label, "aria-label": label },
+      el("b", {}, name), el("small", {}, `${base} · ${outcome}`), el("small", {}, id), el("small", {}, `epoch ${producerEpoch}`));
+  }
+  if (note?.tombstone) [name, status] = [`${name} ∅`, `tombstone, ${status}`];
   const title = `${name}: offset ${base}${end > base + 1 ? ` to ${end - 1}` : ""}, epoch ${epoch}, ${status}`;
   const all = ["cell", `e${Math.max(epoch, 0) % EPOCHS}`, ...classes].filter(Boolean);
   return el("li", { class: all.join(" "), title, "aria-label": title }, el("b", {}, name), el("small", {}, `${base} · e${epoch}`));
@@ -89,10 +97,22 @@ export function drawLog(state, partition, replica, mark) {
   const [role, label] = roleOf(state, partition, replica);
   const isLost = (/** @type {Cell} */ cell) => partition.lost.includes(cell.name);
   const cells = replica.batches.flatMap(cellsOf).slice(-CELLS_MAX);
-  const row = cells.map((cell) => {
+  const notes = partition.notes?.[replica.node];
+  /** What is drawn, and its place among the offsets. @type {[number, HTMLElement][]} */
+  const placed = cells.map((cell) => {
     const [isSynced, isCommitted] = [cell.end <= replica.synced_end, cell.end <= replica.high_watermark];
     const status = [isSynced ? "synced" : "not synced", isLost(cell) ? "lost" : isCommitted ? "committed" : "not committed"];
-    return drawCell(cell, [isSynced ? "" : "unsynced", isLost(cell) ? "lost" : ""], status.join(", "));
+    return [cell.end - 0.5, drawCell(cell, [isSynced ? "" : "unsynced", isLost(cell) ? "lost" : ""], status.join(", "), notes?.records[cell.base])];
+  });
+  const isComplete = notes?.compacted && !Object.keys(notes.records).some((offset) => Number(offset) < cells[0]?.base);
+  if (notes?.compacted) placed.push(...gaps(cells, isComplete ? replica.start : cells[0].base, replica.end));
+  for (const [group, offset] of Object.entries(role === "leader" ? partition.groups ?? {} : {})) {
+    placed.push([offset, drawOffset("flag group", `group ${group}`, `Committed offset of ${group}:`, offset)]);
+  }
+  if (typeof notes?.stable === "number") placed.push([notes.stable, drawOffset("flag stable", "LSO", "Last stable offset", notes.stable)]);
+  placed.push([replica.high_watermark, drawOffset("watermark", "HW", "High watermark", replica.high_watermark)]);
+  const row = placed.sort(([one], [other]) => one - other).map(([, item]) => item);
+  if (!isComplete && (cells[0]?.base ?? replica.end) > replica.start) row.unshift(el("li", { class: "more", title: "Older records are not shown" }, "…"));
   });
   const watermark = el("li", { class: "watermark", title: `High watermark ${replica.high_watermark}` }, el("small", {}, `HW ${replica.high_watermark}`));
   row.splice(cells.filter((cell) => cell.end <= replica.high_watermark).length, 0, watermark);
@@ -112,6 +132,43 @@ export function drawLog(state, partition, replica, mark) {
       replica.epoch >= 0 && role !== "offline" ? el("span", { class: "quiet", title: `Leader epoch ${replica.epoch}` }, `e${replica.epoch}`) : "", mark,
       partition.name.startsWith("__cluster_metadata") ? "" : el("span", { class: inSync ? "isr" : "isr out" }, inSync ? "in ISR" : "not in ISR")),
     el("ol", {}, ...row), removedRow(true, "Truncated"), removedRow(false, "Gone after restart"));
+}
+
+/**
+ * @param {string} classes
+ * @param {string} label
+ * @param {string} title
+ * @param {number} offset
+ */
+const drawOffset = (classes, label, title, offset) => el("li", { class: classes, title: `${title} ${offset}` }, el("small", {}, `${label} ${offset}`));
+
+/**
+ * The offsets that compaction has removed.
+ * @param {Cell[]} cells
+ * @param {number} start
+ * @param {number} end
+ * @returns {[number, HTMLElement][]}
+ */
+function gaps(cells, start, end) {
+  const between = [start, ...cells.map((cell) => cell.end)].map((from, index) => [from, (cells[index]?.base ?? end) - 1]);
+  return between.filter(([from, to]) => from <= to).map(([from, to]) => [to + 0.5,
+    el("li", { class: "cell gap", title: "Removed by compaction" }, el("small", {}, "removed"), el("small", {}, from < to ? `${from}–${to}` : `${from}`))]);
+}
+
+/**
+ * A controller's part in the quorum, and the end of its metadata log.
+ * @param {Voter} voter
+ * @returns {HTMLElement}
+ */
+export function drawVoter({ role, epoch, voted, high_watermark: watermark, batches }) {
+  const cells = batches.flatMap(cellsOf);
+  const row = cells.map((cell) => drawCell(cell, [], cell.end <= watermark ? "committed" : "not committed"));
+  row.splice(cells.filter((cell) => cell.end <= watermark).length, 0, drawOffset("watermark", "HW", "High watermark", watermark));
+  const label = role === "leader" ? "★ Leader" : role.startsWith("prospective") ? "Asks for pre-votes" : `${role[0].toUpperCase()}${role.slice(1)}`;
+  return el("section", { class: `log voter ${["leader", "follower", "offline"].includes(role) ? role : "stale"}`, "aria-label": "Metadata log" },
+    el("p", {}, el("strong", {}, "Metadata"), el("span", { class: "role" }, label)),
+    el("p", {}, epoch === null ? "" : el("strong", {}, `Quorum epoch ${epoch}`), voted === null ? "" : `voted for n${voted}`),
+    el("ol", {}, el("li", { class: "more" }, "…"), ...row));
 }
 
 /**

@@ -147,6 +147,7 @@ function show(next, stop) {
     caption.className = `caption ${step?.kind ?? ""}`;
     caption.replaceChildren(...(isAudit ? [el("p", { class: "main" }, "Final audit: all nodes lose power, restart, and are read again")]
       : drawCaption(runs[world], step, wording)));
+    picture.hasQuorum = /\b(leads|follows) quorum\b/.test(byId("text", HTMLTextAreaElement).value);
     picture.show(state, next[1 - world], link.startsWith("cluster=") || Boolean(exercise?.isFree));
     story.mark(state.event, steps[world]);
     clock.replaceChildren(seconds(state.ns), el("span", {}, ` · event ${state.event} · `,

@@ -1,6 +1,6 @@
 // The picture of one run: clients, nodes with their logs, and the network between them.
 
-import { chip, drawLog, drawSummary, isRunning, leaderOf, replicaOn } from "./logs.js";
+import { chip, drawLog, drawSummary, drawVoter, isRunning, leaderOf, replicaOn } from "./logs.js";
 import { el, fill } from "./parts.js";
 import { Wires } from "./wires.js";
 
@@ -9,7 +9,7 @@ import { Wires } from "./wires.js";
 
 const DOING = { serves: "● online", loads: "◐ starting", stands: "❚❚ paused", down: "✕ down", dark: "✕ no power" };
 /** The most records in a client's list. */
-const RECORDS_MAX = 6;
+const RECORDS_MAX = 7;
 
 /**
  * The name of a host as the picture shows it: `n0`, or a client's name instead of `c0`.
@@ -26,6 +26,8 @@ export class Picture {
   constructor(choose, strike) {
     this.choose = choose;
     this.strike = strike;
+    /** Whether controllers show their metadata log. */
+    this.hasQuorum = false;
     this.clients = el("ul", { class: "clients", "aria-label": "Clients" });
     this.machines = el("ul", { class: "machines", "aria-label": "Nodes" });
     this.partitions = el("ul", { class: "partitions", "aria-label": "Partitions" });
@@ -46,7 +48,7 @@ export class Picture {
   show(state, other, isOwn) {
     this.state = state;
     const clients = state.clients.map((client, place) => ({ client, place }))
-      .filter(({ client }) => client.kind !== "admin client" && client.name !== "auditor");
+      .filter(({ client }) => client.kind !== "admin client" && client.name !== "auditor" && !state.clients.some(({ name }) => client.name === `${name}-reader`));
     grow(this.clients, clients.length).forEach((item, at) => this.showClient(item, state, clients[at].place, isOwn));
     grow(this.machines, state.machines.length).forEach((item, node) => this.showMachine(item, state, node, other));
     this.partitions.replaceChildren(...state.partitions.filter(({ internal }) => !internal).map((partition) => drawSummary(state, partition)));
@@ -60,8 +62,10 @@ export class Picture {
    * @param {boolean} isOwn
    */
   showClient(item, state, place, isOwn) {
-    item.dataset.host = `c${place}`;
-    const client = state.clients[place];
+    // In a script, a member and the consumer NAME-reader together are one process.
+    const reader = state.clients.findIndex(({ name }) => name === `${state.clients[place].name}-reader`);
+    item.dataset.host = reader < 0 ? `c${place}` : `c${place} c${reader}`;
+    const client = { ...state.clients[place], read: state.clients[reader < 0 ? place : reader].read };
     const known = client.leaders.flatMap(([name, node]) => {
       const partition = state.partitions.find((one) => one.name === name);
       const isUsed = client.kind.split(/[ ,]/).includes(name) && !client.kind.startsWith("member");
@@ -76,6 +80,7 @@ export class Picture {
         el("p", {}, el("strong", {}, hostName(state, `c${place}`)), " ", el("span", { class: "quiet" }, client.kind)),
         el("p", { class: /^[A-Z_]+$/.test(client.heard) && client.heard !== "NONE" && !client.task ? "task wrong" : "task" },
           ...statusOf(client).split(/(?<=_)/).flatMap((part) => [part, el("wbr")])),
+        client.epoch === null ? "" : el("p", { class: "producer-epoch" }, "Producer epoch ", el("b", {}, String(client.epoch))),
         ...known.map(({ name, node, isOutdated }) => el("p", { class: "belief" }, `Known leader of ${name}: `,
           el("span", { class: isOutdated ? "wrong" : "" }, `n${node}${isOutdated ? " (outdated)" : ""}`))),
         records.length > 0 ? el("p", { class: "records" }, heading, records.length > RECORDS_MAX ? " … " : " ", ...records.slice(-RECORDS_MAX)) : "",
@@ -101,6 +106,7 @@ export class Picture {
       const differs = other !== undefined && JSON.stringify(replica?.batches) !== JSON.stringify(there && replicaOn(there, node)?.batches);
       return replica ? [drawLog(state, partition, replica, differs ? mark() : "")] : [];
     });
+    logs.unshift(...state.quorum.filter((voter) => this.hasQuorum && voter.node === node).map(drawVoter));
     const notes = [isIsolated(state, node) ? "partitioned" : "", machine.full ? "disk full" : ""].filter(Boolean);
     const differs = other !== undefined && other.machines[node]?.doing !== machine.doing;
     const roles = rolesOf(state, machine, node);

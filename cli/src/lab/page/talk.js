@@ -7,14 +7,17 @@
  * @typedef {{node: number, start: number, end: number, synced_end: number, high_watermark: number, epoch: number, leads: boolean,
  *   batches: Batch[]}} Replica
  * @typedef {{name: string, internal: boolean, committed_end: number, isr: number[], replicas: Replica[], settings: string[], lost: string[],
- *   removed: {node: number, batch: Batch, truncated: boolean}[]}} Partition
+ *   removed: {node: number, batch: Batch, truncated: boolean}[], groups?: Record<string, number>,
+ *   notes?: Record<number, {records: Record<number, Note>, compacted: boolean, stable: number | null}>}} Partition
+ * @typedef {{tombstone: boolean, transaction?: [id: string, epoch: number, outcome: "open" | "committed" | "aborted" | "marker"]}} Note
+ * @typedef {{node: number, role: string, epoch: number | null, voted: number | null, high_watermark: number, batches: Batch[]}} Voter
  * @typedef {{from: string, to: string, fault: "partition" | "refused" | "held" | "slow", only: "broker" | "controller" | null}} LinkFault
  * @typedef {{name: string, from: string, to: string, sent: number, arrives: number | null, text: string, records: string[],
  *   answer: boolean, error: boolean, quiet: boolean}} Message
  * @typedef {{name: string, kind: string, task: string, heard: string, leaders: [string, number][],
- *   sent: [name: string, acknowledged: boolean][], read: string[]}} Client
+ *   sent: [name: string, acknowledged: boolean][], read: string[], epoch: number | null}} Client
  * @typedef {{event: number, ns: number, hash: string, machines: Machine[], partitions: Partition[], messages: Message[],
- *   clients: Client[], links: LinkFault[], quorum_leaders: [node: number, epoch: number][]}} State
+ *   clients: Client[], links: LinkFault[], quorum: Voter[], quorum_leaders: [node: number, epoch: number][]}} State
  * @typedef {{event: number, ns: number, node: number | null, partition: string | null,
  *   kind: "step" | "fault" | "fate" | "change", text: string}} Remark
  * @typedef {{code: string, sentence: string, ns: number, promise: boolean}} Failure

@@ -110,7 +110,7 @@ export class Wires {
    * @param {string} host
    */
   box(host) {
-    const [rect, whole] = [this.picture.querySelector(`[data-host="${host}"]`)?.getBoundingClientRect(), this.picture.getBoundingClientRect()];
+    const [rect, whole] = [this.picture.querySelector(`[data-host~="${host}"]`)?.getBoundingClientRect(), this.picture.getBoundingClientRect()];
     return rect && new DOMRect(rect.left - whole.left, rect.top - whole.top, rect.width, rect.height);
   }
 
