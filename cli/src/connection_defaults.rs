@@ -21,6 +21,8 @@ const PROFILE_VARIABLE: &str = "KLAMM_PROFILE";
 
 const SERVER: &str = "bootstrap_server";
 const PROFILE: &str = "profile";
+/// The id of `--bootstrap-server` in the command of a service.
+const CLUSTER: &str = "cluster_of_service";
 /// The id of `--command-config` in Klamm's commands, and in Kafka's tools.
 const CONFIGS: [&str; 2] = ["properties", "command_config"];
 
@@ -45,6 +47,23 @@ pub struct Given {
 }
 
 impl Defaults {
+    /// Tells the clients of services which cluster the command line means.
+    pub(crate) fn select_cluster(&self, mut matches: &ArgMatches) {
+        let (mut servers, mut file) = (self.servers.clone(), self.config.clone());
+        while let Some((_, below)) = matches.subcommand() {
+            matches = below;
+            let given = |id: &str| {
+                let values = below.try_get_raw(id).ok()??.map(|value| value.to_string_lossy());
+                Some(values.collect::<Vec<_>>().join(",")).filter(|value| !value.is_empty())
+            };
+            servers = given(SERVER).or_else(|| given(CLUSTER)).or(servers);
+            file = given(CONFIGS[0]).map(PathBuf::from).or(file);
+        }
+        if let Some(servers) = servers {
+            klamm_cli_base::service_profile::select_cluster(servers, file);
+        }
+    }
+
     /// The defaults for a command line; none if its command connects to no cluster.
     ///
     /// # Errors
@@ -131,7 +150,7 @@ impl Given {
             };
             let given = found.get_or_insert_default();
             given.config |= command.get_arguments().any(|arg| is_config(arg) && has(arg.get_id().as_str()));
-            given.servers |= has(SERVER) || has("bootstrap_controller");
+            given.servers |= has(SERVER) || has(CLUSTER) || has("bootstrap_controller");
             if name == "kafka-producer-perf-test" {
                 // This tool also takes its brokers from the client settings.
                 let file = matches.get_one::<String>("command_config").filter(|_| given.config);
@@ -176,7 +195,16 @@ fn profile_option() -> Arg {
 fn describe_services(command: Command) -> Command {
     let is_global = command.get_name() == "schema";
     match is_of_service(&command) && !is_client(&command) {
-        true => command.arg(profile_option().global(is_global)),
+        true => {
+            let help = format!("The cluster whose service to use [env: {SERVER_VARIABLE}]");
+            let cluster = Arg::new(CLUSTER)
+                .short('b')
+                .long("bootstrap-server")
+                .value_name("HOST:PORT,...")
+                .help_heading(GENERAL)
+                .help(help);
+            command.arg(profile_option().global(is_global)).arg(cluster.global(is_global))
+        }
         false => command.mut_subcommands(describe_services),
     }
 }

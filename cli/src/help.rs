@@ -12,16 +12,26 @@ const TEMPLATE: &str = "\
 
 {all-args}{after-help}";
 
-/// The commands of `klamm-cli-services`, other than the tools of Kafka and Confluent.
-const SERVICES: [&str; 9] =
-    ["balancer", "connect", "console", "mirror", "operator", "registry", "rest", "schema", "sql"];
+/// The commands on the first page.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("Everyday commands", &["serve", "topic", "produce", "consume", "group", "schema", "connect", "sql"]),
+    (
+        "Operation",
+        &[
+            "doctor", "top", "cluster", "config", "acl", "user", "quota", "profile", "log", "storage",
+            "backup", "perf",
+        ],
+    ),
+    ("Services in their own processes", &["registry", "rest", "mirror", "console", "balancer", "operator"]),
+    ("Simulation and teaching", &["sim", "scenario", "bugs", "check", "jepsen", "lab"]),
+];
 
 /// What people type, by command.
 const EXAMPLES: &[(&str, &[&str])] = &[
     (
         "",
         &[
-            "klamm serve                              start a broker on 127.0.0.1:9092",
+            "klamm serve --with all                   start a broker and all services; --demo adds data",
             "echo hello | klamm produce greetings     write a record",
             "klamm consume greetings --from-beginning read it",
         ],
@@ -30,6 +40,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
         "serve",
         &[
             "klamm serve                              data in ./klamm-data",
+            "klamm serve --demo                        all services, with flowing data",
             "klamm serve --nodes 3                    a local cluster for development",
             "klamm serve --config server.properties   a node configured by a file",
         ],
@@ -48,6 +59,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
             "klamm topic alter orders --config retention.ms=3600000",
         ],
     ),
+    ("topic table", &["klamm topic table orders --catalog catalog.properties"]),
     ("topic delete", &["klamm topic delete orders"]),
     (
         "produce",
@@ -274,26 +286,39 @@ pub fn dress(command: Command) -> Command {
     dress_below(crate::connection_defaults::describe(command), "")
 }
 
-/// The same for the first page: the services and Kafka's tools are only named, and describe themselves.
+/// The first page, and the names of Kafka's tools.
+pub(crate) fn with_tools(command: Command) -> Command {
+    let names = command
+        .get_subcommands()
+        .map(Command::get_name)
+        .filter(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
+    let mut names: Vec<String> = names.map(str::to_owned).collect();
+    names.sort();
+    shorten(command).after_help(wrapped("Kafka's tools, with Kafka's flags:", &names).join("\n"))
+}
+
+/// The same for the first page: it has the commands in groups. `klamm help` also lists Kafka's tools.
 #[must_use]
 pub fn shorten(command: Command) -> Command {
-    let named = |select: fn(&str) -> bool| {
-        let names = command.get_subcommands().map(Command::get_name).filter(|name| select(name));
-        let mut names: Vec<String> = names.map(str::to_owned).collect();
-        names.sort();
-        names
-    };
-    let services = named(|name| SERVICES.contains(&name));
-    let tools = named(|name| name.starts_with("kafka-") || name.starts_with("connect-"));
-    let mut lines = wrapped("Kafka's tools, with Kafka's flags:", &tools);
-    lines.push(format!("More commands: {} completion manual", services.join(" ")));
+    let style = *command.get_styles().get_header();
+    let mut groups = String::new();
+    for (heading, names) in GROUPS {
+        let line = |below: &Command| {
+            let about = below.get_about().map(ToString::to_string).unwrap_or_default();
+            format!("  {:<9} {}\n", below.get_name(), about.split(". ").next().unwrap_or_default())
+        };
+        let lines: String = names.iter().filter_map(|name| command.find_subcommand(name)).map(line).collect();
+        if !lines.is_empty() {
+            groups += &format!("{style}{heading}:{style:#}\n{lines}");
+        }
+    }
+    let lines = ["Also: completion, manual, and Kafka's tools such as kafka-topics; `klamm help` lists all."];
     let codes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let codes: Vec<String> =
         codes.lines().skip(1).map(|code| format!("[{}", code.trim().replacen("  ", "] ", 1))).collect();
     let command =
         command.after_help(format!("{}\n\n{}", lines.join("\n"), wrapped("Exit codes:", &codes).join("\n")));
-    let hidden = services.into_iter().chain(tools).chain(["completion", "manual"].map(String::from));
-    hidden.fold(command, |command, name| command.mut_subcommand(name, |below| below.hide(true)))
+    command.help_template(TEMPLATE.replace("{all-args}", &format!("{groups}\n{{options}}")))
 }
 
 /// A heading and its items, in lines of at most 100 characters.

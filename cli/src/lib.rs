@@ -50,7 +50,7 @@ const VERSION: &str = if cfg!(feature = "laboratory") {
 #[cfg(feature = "laboratory")]
 const COMMIT: &str = env!("KLAMM_BUILD_COMMIT");
 
-/// A Kafka-compatible broker with client tools and a deterministic simulator.
+/// The Kafka platform in one binary: broker, schema registry, Connect, SQL, and a simulator for all.
 #[derive(Debug, Parser)]
 #[command(name = "klamm", version = VERSION, arg_required_else_help = true, after_help = EXIT_CODES)]
 pub struct Klamm {
@@ -88,7 +88,8 @@ pub fn main() -> ExitCode {
             logging::say(&format!("warning: ignoring {words} without an option, as Kafka's tool does"));
         }
     }
-    let command = || help::shorten(help::dress(Klamm::command())).color(color);
+    let shorten = if arguments.get(1..) == Some(&["help".into()]) { help::with_tools } else { help::shorten };
+    let command = || shorten(help::dress(Klamm::command())).color(color);
     let defaults = match Defaults::of(command, &arguments) {
         Ok(defaults) => defaults,
         Err(failure) => {
@@ -98,7 +99,8 @@ pub fn main() -> ExitCode {
     };
     defaults.config.clone().into_iter().for_each(klamm_cli_base::service_profile::select);
     let command = || defaults.apply(command());
-    let parsed = command().try_get_matches_from(arguments);
+    let parsed =
+        command().try_get_matches_from(arguments).inspect(|matches| defaults.select_cluster(matches));
     let parsed = parsed
         .and_then(|matches| Klamm::from_arg_matches(&matches).map_err(|error| error.format(&mut command())));
     let Klamm { global, command } = match parsed {

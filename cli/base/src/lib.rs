@@ -25,3 +25,6 @@ pub use klamm_cli_common::{
     client_properties, connection, consuming, context, exit, groups, jaas, producing, profiles, properties,
     record_json, render, schemas, secrets, settings, stopping, text, tokens, waiting,
 };
+
+#[doc(hidden)]
+pub use klamm_cli_common::internal_topics;

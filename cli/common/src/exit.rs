@@ -105,6 +105,8 @@ impl fmt::Display for Failure {
 /// What every command returns.
 pub type Outcome = Result<(), Failure>;
 
+impl std::error::Error for Failure {}
+
 #[cfg(test)]
 mod tests {
     use super::*;

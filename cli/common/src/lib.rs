@@ -10,9 +10,13 @@ pub mod context;
 #[doc(hidden)]
 pub mod differences;
 #[doc(hidden)]
+pub mod discovery;
+#[doc(hidden)]
 pub mod environment;
 pub mod exit;
 pub mod groups;
+#[doc(hidden)]
+pub mod internal_topics;
 pub mod jaas;
 pub mod kafka_tools;
 pub mod logging;

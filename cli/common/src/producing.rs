@@ -162,7 +162,15 @@ pub fn produce_lines(
             feed.commit().await;
         }
         feed.close().await?;
-        broken.map_or(Ok(feed.tally), Err)
+        let Some(failure) = broken else { return Ok(feed.tally) };
+        let written = if is_transactional {
+            feed.tally.committed * feed.records.per_transaction.unwrap_or(0)
+        } else {
+            feed.tally.delivered
+        };
+        let next =
+            format!("{} written before that; {}", crate::render::counted(written, "record"), failure.next);
+        Err(failure.next(next.trim_end_matches("; ")))
     })
 }
 
@@ -225,6 +233,7 @@ impl Feed<'_> {
         stop: &StopRequest,
     ) -> Option<Failure> {
         let mut stopped = pin!(stop.requested());
+        let mut line_number: u64 = 0;
         let untold_max = self.records.in_flight.unwrap_or(UNTOLD_MAX).max(1);
         while self.tally.transaction_error.is_none() && self.refusal.is_none() {
             if self.is_open && self.tally.failed > 0 {
@@ -242,13 +251,14 @@ impl Feed<'_> {
                 () = self.tell_first(), if !self.untold.is_empty() => continue,
                 line = lines.recv(), if takes_more => line?,
             };
+            line_number += 1;
             let record = match line.map(&mut *parse) {
                 Ok(Ok(Some(record))) => record,
                 Ok(Ok(None)) => continue,
                 Ok(Err(why)) => {
                     return Some(Failure::new(
                         Exit::Failure,
-                        format!("cannot parse line {}", self.next + 1),
+                        format!("cannot parse line {line_number}"),
                         why,
                     ));
                 }

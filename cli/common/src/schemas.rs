@@ -18,6 +18,7 @@ use serde_json::json;
 
 use crate::exit::{Exit, Failure};
 use crate::properties::Properties;
+use crate::service_profile;
 
 const HEADING: &str = "Schemas";
 const URL_VARIABLE: &str = "KLAMM_SCHEMA_REGISTRY";
@@ -50,6 +51,12 @@ pub fn register(connect: Connect) {
 pub trait Registry: Debug + Send + Sync {
     /// Converts the key or the value of a record. `None` if it is null, or names no schema.
     fn decode(&self, record: &ConsumerRecord, part: Part) -> Option<Decoded>;
+
+    /// The same without the names of Avro's union branches.
+    #[doc(hidden)]
+    fn decode_plain(&self, record: &ConsumerRecord, part: Part) -> Option<Decoded> {
+        self.decode(record, part)
+    }
 
     /// The encoder for a subject. `None` if the choice is the latest version, and the subject does not exist.
     ///
@@ -152,6 +159,17 @@ pub struct RegistryOptions {
 }
 
 impl RegistryOptions {
+    /// The properties for a command that cannot work without a registry.
+    #[doc(hidden)]
+    pub fn required_properties(&self) -> Result<Vec<(String, String)>, Failure> {
+        let mut properties = self.properties_or_profile()?;
+        if properties.iter().all(|(key, _)| key != URL_KEY) {
+            let found = service_profile::require("registry", self.schema_registry_config.as_deref(), None)?;
+            properties.extend(found.get("url").map(|url| (URL_KEY.to_owned(), url.to_owned())));
+        }
+        Ok(properties)
+    }
+
     /// The client properties. The URL is that of the option, else of the file, else of the environment.
     ///
     /// # Errors
@@ -161,6 +179,7 @@ impl RegistryOptions {
             self.schema_registry_config.as_deref().map(Properties::read).transpose()?.unwrap_or_default();
         let default = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
         let url = self.schema_registry.clone().or(default.filter(|_| file.get(URL_KEY).is_none()));
+        let url = url.as_deref().map(service_profile::with_scheme);
         let pairs = file.pairs().map(|(key, value)| (key.to_owned(), value.to_owned()));
         Ok(pairs.chain(url.map(|url| (URL_KEY.to_owned(), url))).collect())
     }
@@ -172,8 +191,7 @@ impl RegistryOptions {
         if self.schema_registry_config.is_some() {
             return Ok(given);
         }
-        let profile =
-            crate::service_profile::properties("registry", None, given.first().map(|(_, url)| &**url))?;
+        let profile = service_profile::find("registry", None, given.first().map(|(_, url)| &**url))?;
         Ok(given
             .into_iter()
             .chain(profile.pairs().map(|(key, value)| (format!("schema.registry.{key}"), value.to_owned())))
@@ -237,7 +255,8 @@ pub fn shared_of_console() -> Option<Arc<dyn Registry>> {
 #[doc(hidden)]
 pub struct ProduceSchemas {
     #[command(flatten)]
-    registry: RegistryOptions,
+    #[doc(hidden)]
+    pub registry: RegistryOptions,
     /// Register and use this schema (.avsc, .proto or .json) [default: the latest version of the subject]
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     schema: Option<PathBuf>,
@@ -256,6 +275,26 @@ pub struct ProduceSchemas {
 }
 
 impl ProduceSchemas {
+    /// Most topics have no schema, so a registry that nobody has asked for must not stop the command.
+    fn encoders_of_cluster(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
+        let Some(registry) = self.registry.connect()? else { return Ok(Vec::new()) };
+        let mut encoders = Vec::new();
+        for part in [Part::Value].into_iter().chain(has_keys.then_some(Part::Key)) {
+            match registry.encoder(&part.subject(topic), &SchemaChoice::default()) {
+                Ok(encoder) => encoders.extend(encoder.map(|encoder| (part, encoder))),
+                Err(failure) if !encoders.is_empty() => return Err(failure),
+                Err(failure) => {
+                    crate::logging::say(&format!(
+                        "warning: the records are written without a schema: {}: {}",
+                        failure.what, failure.why
+                    ));
+                    break;
+                }
+            }
+        }
+        Ok(encoders)
+    }
+
     /// The encoders for the records of a topic; none without a registry.
     #[doc(hidden)]
     pub fn encoders(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
@@ -265,7 +304,7 @@ impl ProduceSchemas {
         let names_schema = files || value.id.is_some() || value.message.is_some() || self.subject.is_some();
         // The registry of a profile does not make a schema mandatory.
         if !names_schema && self.registry.properties()?.is_empty() {
-            return Ok(Vec::new());
+            return self.encoders_of_cluster(topic, has_keys);
         }
         let Some(registry) = self.registry.connect()? else {
             if names_schema {
@@ -304,8 +343,17 @@ impl ProduceSchemas {
 /// The record with JSON in place of each part that names a schema, and what was found for those parts.
 #[doc(hidden)]
 pub fn decoded(registry: &dyn Registry, record: &ConsumerRecord) -> (ConsumerRecord, Vec<(Part, Decoded)>) {
+    decoded_by(record, |part| registry.decode(record, part))
+}
+
+/// The same with the given decoder.
+#[doc(hidden)]
+pub fn decoded_by(
+    record: &ConsumerRecord,
+    decode: impl Fn(Part) -> Option<Decoded>,
+) -> (ConsumerRecord, Vec<(Part, Decoded)>) {
     let parts = [Part::Key, Part::Value].into_iter();
-    let found: Vec<_> = parts.filter_map(|part| Some((part, registry.decode(record, part)?))).collect();
+    let found: Vec<_> = parts.filter_map(|part| Some((part, decode(part)?))).collect();
     let mut converted = record.clone();
     for (part, decoded) in &found {
         part.set(&mut converted, decoded.shown(part.of(record)));

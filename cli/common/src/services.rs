@@ -14,6 +14,10 @@ pub type Starting = Pin<Box<dyn Future<Output = Result<Started, Error>> + Send>>
 
 static COMPILED_IN: OnceLock<&'static [Entry]> = OnceLock::new();
 
+/// Fills a cluster that runs all services with sample data.
+#[doc(hidden)]
+pub static DEMO: OnceLock<fn(Place) -> Starting> = OnceLock::new();
+
 /// Declares the services of this binary, before any command runs. Later calls have no effect.
 pub fn register(entries: &'static [Entry]) {
     COMPILED_IN.get_or_init(|| entries);
@@ -61,6 +65,9 @@ pub struct Place {
     /// `None` beside a broker that uses PLAINTEXT.
     #[doc(hidden)]
     pub security: Option<Security>,
+    /// The directories whose files it may use.
+    #[doc(hidden)]
+    pub directories: Vec<String>,
 }
 
 /// The properties of a service beside a broker that authenticates its clients.
@@ -95,7 +102,15 @@ impl std::fmt::Debug for Security {
 impl Place {
     #[doc(hidden)]
     pub fn new(name: &'static str, host: String, port: u16) -> Self {
-        Self { name, host, port, brokers: Vec::new(), services: Vec::new(), security: None }
+        Self {
+            name,
+            host,
+            port,
+            brokers: Vec::new(),
+            services: Vec::new(),
+            security: None,
+            directories: Vec::new(),
+        }
     }
 }
 

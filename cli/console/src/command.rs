@@ -19,6 +19,7 @@ use klamm_net::pages::serve_console;
 use serde_json::json;
 
 use crate::auth::{ADMINISTRATOR, Admission, secret};
+use crate::clusters::Cluster;
 use crate::{Backend, CLIENT_ID, Console, REQUEST_TIMEOUT_MS, routes};
 
 const LISTENER_KEY: &str = "klamm.console.listener";
@@ -48,10 +49,17 @@ that is printed at the start.";
 /// The console's command.
 #[derive(Debug, Subcommand)]
 #[non_exhaustive]
+#[allow(clippy::large_enum_variant, reason = "a process has one value")]
 pub enum Command {
     /// Runs the web console for a Klamm or Apache Kafka cluster
     #[command(after_help = HELP)]
     Console(ConsoleOptions),
+    /// Examines a cluster and its services, and says what is wrong and what to do
+    #[command(
+        after_help = "Examples:\n  klamm doctor\n  klamm doctor --profile prod --watch 90 -o json\n\nA finding gives the exit code 3."
+    )]
+    #[doc(hidden)]
+    Doctor(crate::doctor::Doctor),
 }
 
 /// The options of `klamm console`.
@@ -66,6 +74,9 @@ pub struct ConsoleOptions {
     /// Reject all changes
     #[arg(long)]
     read_only: bool,
+    /// Also show the cluster of this profile; may be repeated
+    #[arg(long = "cluster", value_name = "PROFILE", conflicts_with_all = ["kafka_login", "oidc_config"])]
+    others: Vec<String>,
     /// A properties file with klamm.console.ssl.* for HTTPS, or klamm.http.public.url for a reverse proxy
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -81,8 +92,10 @@ impl Command {
     /// # Errors
     /// The message for stderr and the exit code.
     pub fn run(self, context: &Context) -> Outcome {
-        let Self::Console(options) = self;
-        options.run(context)
+        match self {
+            Self::Console(options) => options.run(context),
+            Self::Doctor(doctor) => doctor.run(context),
+        }
     }
 }
 
@@ -148,7 +161,16 @@ impl ConsoleOptions {
         let password = given.or(generated.clone()).expect("one of them is set");
         let has_default_timeout = self.cluster.timeout_ms() == ClusterOptions::of("").timeout_ms();
         let options = self.cluster.clone().within_ms(has_default_timeout.then_some(REQUEST_TIMEOUT_MS));
-        Ok((Admission::Password(password, options), generated))
+        let clusters = [Ok(Cluster::first(options))]
+            .into_iter()
+            .chain(self.others.iter().map(|name| Cluster::of_profile(name)));
+        Ok((
+            Admission::Password(
+                password,
+                clusters.map(|cluster| cluster.map(Arc::new)).collect::<Result<_, _>>()?,
+            ),
+            generated,
+        ))
     }
 }
 

@@ -82,7 +82,13 @@ pub(crate) fn page(
                 Ok(page) => (StatusCode::OK, page),
                 Err(failure) => (status_of(&failure), Page::failed(&failure)),
             };
-            let layout = Layout { session: &session, section, notice, is_read_only: console.is_read_only };
+            let layout = Layout {
+                session: &session,
+                clusters: console.clusters(),
+                section,
+                notice,
+                is_read_only: console.is_read_only,
+            };
             (status, layout.around(if is_live { page.live() } else { page })).into_response()
         },
     )
@@ -127,7 +133,7 @@ pub(crate) fn change(console: &Arc<Console>, change: Handler<Done>) -> MethodRou
             }
             let next = match run(&console, &session, fields.clone(), None, change).await {
                 Ok(Done { sentence, next }) => {
-                    console.changes.note(
+                    session.changes(&console).note(
                         &session.login.user,
                         &sentence,
                         timeline::subjects(uri.path(), &fields),

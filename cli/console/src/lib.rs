@@ -16,7 +16,9 @@
 mod access;
 mod auth;
 mod cluster;
+mod clusters;
 mod command;
+mod doctor;
 mod fields;
 mod groups;
 mod handlers;
@@ -97,6 +99,13 @@ struct Console {
 }
 
 impl Console {
+    fn clusters(&self) -> &[Arc<clusters::Cluster>] {
+        match &self.backend {
+            Backend::Standalone(admission) if let Admission::Password(_, clusters) = &**admission => clusters,
+            _ => &[],
+        }
+    }
+
     fn new(backend: Backend, siblings: Siblings, is_read_only: bool) -> Self {
         let [logins, searches, exports] =
             [LOGINS_MAX, SEARCHES_MAX, EXPORTS_MAX].map(|max| Arc::new(Semaphore::new(max)));

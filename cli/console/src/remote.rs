@@ -17,6 +17,7 @@ use http_body_util::{BodyExt as _, Limited};
 use klamm_cli_base::client_properties::ClientProperties;
 use klamm_cli_base::console::service;
 use klamm_cli_base::exit::{Exit, Failure};
+use klamm_cli_base::properties::Properties;
 use klamm_cli_base::schemas;
 use klamm_net::TokioPlatform;
 use klamm_net::untrusted::truncated;
@@ -58,8 +59,8 @@ impl Service {
         }
     }
 
-    pub(crate) fn is_configured(self) -> bool {
-        service(self.names().0).is_some()
+    pub(crate) fn is_configured(self, visit: &Visit<'_>) -> bool {
+        visit.given(self).is_some() || visit.found(self).is_some()
     }
 
     /// The page in place of one whose service is not configured.
@@ -102,9 +103,39 @@ impl Clients {
 }
 
 impl Visit<'_> {
+    fn clients(&self) -> &Clients {
+        self.session.login.cluster.as_ref().map_or(&self.console.remotes, |cluster| &cluster.remotes)
+    }
+
+    /// A service in this process, or in its options.
+    fn given(&self, which: Service) -> Option<klamm_cli_base::console::Service> {
+        service(which.names().0)
+            .filter(|_| self.session.login.cluster.as_ref().is_none_or(|cluster| cluster.is_first))
+    }
+
+    /// A service that only the cluster or its profile names.
+    fn found(&self, which: Service) -> Option<Properties> {
+        self.session.login.cluster.as_ref().filter(|_| self.given(which).is_none())?.service(which.names().0)
+    }
+
+    /// It gets the login of the profile, never the password of the console.
+    fn remote_of(&self, service: Service, found: &Properties) -> Result<Remote, Failure> {
+        let basic =
+            found.get("basic.auth.user.info").map(|login| format!("Basic {}", STANDARD.encode(login)));
+        let login = found.get("bearer.auth.token").map(|token| format!("Bearer {token}")).or(basic);
+        let mut authorization =
+            login.and_then(|login| login.try_into().ok()).unwrap_or(HeaderValue::from_static(""));
+        authorization.set_sensitive(true);
+        let properties: Vec<_> =
+            found.pairs().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+        let (urls, client) =
+            (instances(found.get("url").unwrap_or_default()), self.clients().of(service, &properties)?);
+        Ok(Remote { service, on_behalf_of: None, urls, client, authorization, timeout: TIMEOUT })
+    }
+
     /// Whether a service has `authentication.method=CLUSTER`, which it says in its challenge.
     pub(crate) fn is_governed(&self, which: Service) -> bool {
-        let known = lock(&self.console.remotes.governed).get(&which).copied();
+        let known = lock(&self.clients().governed).get(&which).copied();
         if let Some((_, is_governed)) = known.filter(|(at, _)| at.elapsed() < MEMORY) {
             return is_governed;
         }
@@ -119,12 +150,27 @@ impl Visit<'_> {
             Some(response.headers().contains_key("klamm-access"))
         };
         let is_governed = remote.urls.iter().find_map(ask).unwrap_or(false);
-        lock(&self.console.remotes.governed).insert(which, (Instant::now(), is_governed));
+        lock(&self.clients().governed).insert(which, (Instant::now(), is_governed));
         is_governed
     }
 
     /// The client that converts records: with the visitor's own credentials if the registry knows the cluster's users.
     pub(crate) fn registry(&self) -> Option<SharedRegistry> {
+        if let Some(found) = self.found(Service::Registry) {
+            let mut kept = lock(&self.session.registry);
+            if kept.as_ref().is_none_or(|(at, _)| at.elapsed() >= MEMORY) {
+                let properties = found
+                    .pairs()
+                    .map(|(key, value)| (format!("schema.registry.{key}"), value.to_owned()))
+                    .collect();
+                *kept = Some((
+                    Instant::now(),
+                    schemas::RegistryOptions::default().connect_with(properties).ok()??,
+                ));
+            }
+            return kept.as_ref().map(|(_, registry)| registry.clone());
+        }
+        self.given(Service::Registry)?;
         if !self.is_governed(Service::Registry) {
             return schemas::shared_of_console();
         }
@@ -132,7 +178,7 @@ impl Visit<'_> {
         kept.take_if(|(at, _)| at.elapsed() >= MEMORY);
 
         if kept.is_none() {
-            let (known, login) = (service("registry")?, &self.session.login);
+            let (known, login) = (self.given(Service::Registry)?, &self.session.login);
             let mut properties = tls_of(&known.properties);
             properties.push(("url".into(), instances(&known.url).join(",")));
             properties.push(match login.grant {
@@ -156,7 +202,10 @@ impl Visit<'_> {
     /// A service, on behalf of this visitor.
     pub(crate) fn remote(&self, which: Service) -> Result<Remote, Failure> {
         let (name, words, option) = which.names();
-        let known = service(name).ok_or_else(|| {
+        if let Some(found) = self.found(which) {
+            return self.remote_of(which, &found);
+        }
+        let known = self.given(which).ok_or_else(|| {
             Failure::new(Exit::Usage, format!("cannot use {words}"), "it is not configured")
                 .next(format!("use `klamm serve --with {name}`, or {option} URL"))
         })?;
@@ -168,7 +217,7 @@ impl Visit<'_> {
         let mut authorization =
             HeaderValue::try_from(credentials).expect("base64 and tokens are valid in a header");
         authorization.set_sensitive(true);
-        let client = self.console.remotes.of(which, &known.properties)?;
+        let client = self.clients().of(which, &known.properties)?;
         let on_behalf_of = login.delegation.as_ref().map(|delegation| delegation.actor.clone());
         Ok(Remote {
             service: which,

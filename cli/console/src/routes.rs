@@ -43,6 +43,7 @@ use Route::{Asset, Call, Data, Form, Live, Other, Page};
 
 const ROUTES: &[(&str, Route)] = &[
     ("/", Live("/", overview::show)),
+    (crate::clusters::SWITCH, Call(crate::clusters::switch)),
     ("/search", Page("", search::show)),
     ("/brokers", Live("/brokers", brokers::list)),
     ("/broker", Live("/brokers", brokers::show)),
@@ -54,6 +55,7 @@ const ROUTES: &[(&str, Route)] = &[
     ("/topic", Live("/topics", topics::topic::show)),
     ("/topic/config", Page("/topics", topics::settings::show)),
     ("/topic/settings", Form(topics::changes::set)),
+    (topics::settings::LIMITS_PATH, Form(topics::settings::set_limits)),
     ("/topic/partitions", Form(topics::changes::add_partitions)),
     ("/topic/empty", Form(topics::changes::empty)),
     ("/topic/delete", Form(topics::changes::delete)),

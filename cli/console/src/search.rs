@@ -30,6 +30,7 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let body = html! {
         (ui::section_with("Topics", &all("/topics?internal=1&", topics.len()), &topic_table.all()))
         (ui::section_with("Groups", &all("/groups?", groups.len()), &group_table.all()))
+        (crate::services::search(visit, SHOWN_MAX))
     };
     Ok(Page::new(format!("Search for “{text}”"), body))
 }

@@ -14,7 +14,7 @@ use klamm_cli_base::hanging;
 use klamm_cli_base::when::now_ms;
 
 /// A transaction that should have ended: as Kafka's tool has it.
-const LATE_MS: i64 = 15 * 60_000;
+pub(crate) const LATE_MS: i64 = 15 * 60_000;
 
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let open = open(visit)?;

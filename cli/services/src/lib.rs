@@ -5,6 +5,8 @@
 
 #[cfg(feature = "connect")]
 pub mod connect;
+#[cfg(all(feature = "connect", feature = "registry", feature = "sql"))]
+mod demo;
 #[cfg(feature = "connect")]
 pub mod mirror;
 #[cfg(feature = "registry")]
@@ -36,6 +38,8 @@ pub const SERVICES: &[Entry] = &[
 /// Declares the services and the registry client of this binary.
 pub fn register() {
     klamm_cli_common::services::register(SERVICES);
+    #[cfg(all(feature = "connect", feature = "registry", feature = "sql"))]
+    klamm_cli_common::services::DEMO.get_or_init(|| demo::start);
     #[cfg(feature = "schema")]
     klamm_cli_common::schemas::register(schema::connect);
     #[cfg(feature = "schema")]

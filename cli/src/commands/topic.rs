@@ -29,6 +29,10 @@ pub struct Topic {
 
 #[derive(Debug, Subcommand)]
 enum Action {
+    /// Mirrors a topic as an Iceberg table
+    #[cfg(feature = "iceberg")]
+    #[command(display_order = 100)]
+    Table(klamm_cli_services::connect::TopicTable),
     /// Creates a topic
     Create {
         /// Name of the topic
@@ -104,6 +108,8 @@ impl Topic {
                 };
                 create(context, &mut admin, topic, if_not_exists, validate_only)
             }
+            #[cfg(feature = "iceberg")]
+            Action::Table(table) => table.run(context, &mut admin),
             Action::List { all } => list(context, &mut admin, all),
             Action::Describe { names } => describe(context, &mut admin, &names),
             Action::Alter { name, partitions, configs, unset } => {
@@ -167,6 +173,10 @@ fn create(
 fn list(context: &Context, admin: &mut AdminSession, all: bool) -> Outcome {
     let (mut topics, failure) = split("cannot list all topics", admin.describe_topics(None)?, Str::to_string);
     topics.retain(|_, topic| all || !topic.is_internal);
+    // Scripts still get the topics of services.
+    if !all && !context.is_json() && std::io::IsTerminal::is_terminal(&std::io::stdout()) {
+        topics.retain(|name, _| klamm_cli_base::internal_topics::owner(name).is_none());
+    }
     let replicas = |topic: &DescribedTopic| topic.partitions.values().next().map_or(0, |p| p.replicas.len());
     if context.is_json() {
         let entry = |(name, topic): (&Str, &DescribedTopic)| {

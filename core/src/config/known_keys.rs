@@ -333,6 +333,12 @@ pub(crate) static KNOWN_KEYS: &[KnownKey] = &[
         "text",
         Read("The server log format: text, or json for one object per line with ECS field names."),
     ),
+    live(
+        "klamm.services",
+        String,
+        "",
+        Read("The services of the cluster as NAME=URL,..., where Klamm's commands look them up."),
+    ),
     fixed(
         "listener.security.protocol.map",
         String,

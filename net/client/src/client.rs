@@ -555,11 +555,15 @@ async fn read_responses(
             let is_asked = !awaited.lock().expect("no holder of this lock panics").is_empty();
             return Err(match is_known && !is_served && is_asked {
                 true => io::Error::new(io::ErrorKind::PermissionDenied, WANTS_LOGIN),
+                false if is_served && !is_asked => io::Error::new(io::ErrorKind::UnexpectedEof, WAS_IDLE),
                 false => io::ErrorKind::UnexpectedEof.into(),
             });
         }
     }
 }
+
+/// A broker closes such a connection after `connections.max.idle.ms`, which is no failure.
+pub(crate) const WAS_IDLE: &str = "no request was in flight";
 
 /// A whole frame without its size, if it has arrived; makes room for the rest of one that has not.
 fn take_frame(buffer: &mut BytesMut) -> io::Result<Option<Bytes>> {

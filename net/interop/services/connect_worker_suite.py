@@ -43,7 +43,7 @@ def link(name):
 def manual():
     with open(os.path.join(ROOT, "docs/use/connect.md"), encoding="utf-8") as file:
         server, commands = re.findall(r"```sh\n(.*?)```", file.read(), re.S)
-    equal(server, 'CONNECT_KLAMM_ALLOWED_DIRECTORIES="$PWD" klamm serve --with connect\n', "the command that this suite imitates")
+    equal(server, 'klamm serve --with connect --allow-directory .\n', "the command that this suite imitates")
     link("klamm")
     variables = {**os.environ, "PATH": f"{WORK}:{os.environ['PATH']}", "KLAMM_CONNECT_URL": platform().urls["connect"]}
     commands = re.sub(r"(?m)^klamm (topic|consume) .*", rf"\g<0> -b {platform().bootstrap}", commands)

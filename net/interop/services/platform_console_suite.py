@@ -46,8 +46,10 @@ def create_connector(browser):
     browser.click("nav a[href='/connectors']")
     browser.click("a[href='/connectors/new']")
     browser.click(f"a[href$='{DATAGEN}']")
-    for key, value in {"name": "views", "quickstart": "pageviews", "max.interval": "50", "value.converter": "AvroConverter"}.items():
+    for key, value in {"name": "views", "max.interval": "50"}.items():
         browser.type(setting(key), value)
+    for key, value in {"quickstart": "pageviews", "value.converter": "io.confluent.connect.avro.AvroConverter"}.items():
+        browser.click(f"{setting(key)} option[value='{value}']")
     browser.type("[name=more]", f"value.converter.schema.registry.url={services().urls['registry']}")
     browser.click(".settings button.primary")
     browser.expect(".setting:has([aria-invalid])", 'Missing required configuration "kafka.topic"')

@@ -1,11 +1,16 @@
 //! `klamm consume`.
 
+mod template;
+
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal as _, Write as _};
 
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
-use klamm_client::consumer::{ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset, StartAt};
+use klamm_client::consumer::{
+    ConsumerConfig, ConsumerRecord, GroupConfig, Isolation, OffsetReset, StartAt, TopicPattern,
+};
 use klamm_core::types::TopicPartition;
 
 use crate::connection::{AdminSession, ClusterOptions, split};
@@ -47,6 +52,12 @@ pub struct Consume {
     /// Fields to print for each record (`-o json` prints all)
     #[arg(short, long, value_enum, default_value_t = Format::Value)]
     format: Format,
+    /// Your own format, such as '%t %p %o %T %k %v %h\n'
+    #[arg(long, conflicts_with = "format", value_parser = template::Template::parse)]
+    template: Option<template::Template>,
+    /// TOPIC is a pattern for the topics that exist now
+    #[arg(short, long)]
+    regex: bool,
     /// Separator between the fields of a line
     #[arg(long, default_value = "\t", hide_default_value = true)]
     separator: String,
@@ -74,14 +85,41 @@ enum Format {
     Hex,
 }
 
+fn may_have_schema(record: &ConsumerRecord) -> bool {
+    [&record.key, &record.value].into_iter().flatten().any(|bytes| bytes.len() >= 5 && bytes[0] == 0)
+        || record.headers.iter().any(|(name, _)| name.ends_with("_schema_id"))
+}
+
+/// The topics whose whole name matches, without internal ones.
+fn matching(admin: &mut AdminSession, patterns: &[String]) -> Result<Vec<String>, Failure> {
+    let pattern = TopicPattern::new(&patterns.join("|"))
+        .map_err(|error| Failure::new(Exit::Usage, "cannot use the pattern", error))?;
+    let names = admin
+        .describe_topics(None)?
+        .into_keys()
+        .filter(|name| pattern.matches(name) && crate::internal_topics::owner(name).is_none());
+    Some(names.map(|name| name.to_string()).collect::<Vec<_>>()).filter(|names| !names.is_empty()).ok_or_else(
+        || {
+            Failure::new(Exit::Failure, "cannot consume", "no topic matches the pattern")
+                .next("it must match a whole name, as 'orders.*' does")
+        },
+    )
+}
+
 impl Consume {
     /// Does it.
     ///
     /// # Errors
     /// The sentence for stderr and the exit code.
-    pub fn run(self, context: &Context) -> Outcome {
-        let registry = self.registry.connect()?.filter(|_| self.format != Format::Hex);
+    pub fn run(mut self, context: &Context) -> Outcome {
+        let is_named = !self.registry.properties()?.is_empty();
+        let named = if is_named { self.registry.connect()? } else { None };
         let mut admin = AdminSession::open(&self.cluster)?;
+        if self.regex {
+            self.topics = matching(&mut admin, &self.topics)?;
+        }
+        // The cluster is asked for its registry at the first record that may need it.
+        let registry = LazyCell::new(|| if is_named { Ok(named) } else { self.registry.connect() });
         let source = self.source(&mut admin)?;
         let config = ConsumerConfig {
             cluster: self.cluster.config("klamm-consume")?,
@@ -112,8 +150,13 @@ impl Consume {
         let mut stdout = klamm_net_client::terminal::RecordOutput::lock();
         let is_json = context.is_json();
         let take = |record: &ConsumerRecord| {
-            if let Some(registry) = &registry {
-                self.print_decoded(&mut stdout, &**registry, record, is_json)?;
+            if self.format != Format::Hex
+                && may_have_schema(record)
+                && let Some(registry) = registry
+                    .as_ref()
+                    .map_err(|failure| io::Error::new(io::ErrorKind::InvalidData, failure.to_string()))?
+            {
+                self.print_decoded(&mut stdout, &**registry, record, is_json, is_named)?;
             } else if is_json {
                 writeln!(stdout, "{}", record_as_json(record))?;
             } else {
@@ -172,11 +215,21 @@ impl Consume {
         registry: &dyn Registry,
         record: &ConsumerRecord,
         is_json: bool,
+        is_named: bool,
     ) -> io::Result<()> {
-        let (converted, found) = schemas::decoded(registry, record);
+        let (converted, found) = schemas::decoded_by(record, |part| {
+            let decoded = if is_named || is_json {
+                registry.decode(record, part)
+            } else {
+                registry.decode_plain(record, part)
+            };
+            // A binary number starts with a zero too.
+            decoded.filter(|decoded| is_named || decoded.json.is_ok() || decoded.is_retriable)
+        });
         if let Some(why) = found.iter().find_map(|(_, it)| it.json.as_ref().err().filter(|_| it.is_retriable))
         {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, why.clone()));
+            let hint = if is_named { "" } else { "; --schema-registry '' prints the bytes" };
+            return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{why}{hint}")));
         }
         if !is_json {
             return self.print(out, &converted);
@@ -197,6 +250,9 @@ impl Consume {
     }
 
     fn print(&self, out: &mut impl io::Write, record: &ConsumerRecord) -> io::Result<()> {
+        if let Some(template) = &self.template {
+            return template.write(out, record);
+        }
         let separator = self.separator.as_bytes();
         let nothing = Bytes::new();
         let value = record.value.as_ref().unwrap_or(&nothing);

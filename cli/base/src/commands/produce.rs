@@ -1,6 +1,9 @@
 //! `klamm produce`.
 
-use std::io::{self, BufReader, IsTerminal as _, Write as _};
+mod copies;
+mod input;
+
+use std::io::{self, IsTerminal as _, Write as _};
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -11,6 +14,8 @@ use klamm_wire::ErrorCode;
 use klamm_wire::batch::Codec;
 use serde_json::{Value, json};
 
+use self::copies::Copies;
+use self::input::{Charset, Text};
 use crate::connection::{AdminSession, ClusterOptions};
 use crate::context::Context;
 use crate::exit::{Exit, Failure, Outcome};
@@ -70,6 +75,12 @@ pub struct Produce {
     /// Read from this file instead of stdin
     #[arg(short, long)]
     file: Option<PathBuf>,
+    /// The encoding of the input, such as windows-1252. `auto` knows UTF-8 and UTF-16; `binary` keeps all bytes and empty lines
+    #[arg(long, value_name = "NAME", default_value = "auto", value_parser = Charset::parse)]
+    encoding: Charset,
+    /// Read the output of `consume -o json`: keys, values, headers and timestamps
+    #[arg(long, conflicts_with_all = ["key", "key_separator", "null"])]
+    from_json: bool,
     #[command(flatten)]
     schemas: ProduceSchemas,
 }
@@ -106,14 +117,17 @@ impl Produce {
             let why = "transactions require acknowledgement by all in-sync replicas";
             return Err(Failure::new(Exit::Usage, "--transactional-id needs --acks all", why));
         }
-        let encoders =
-            self.schemas.encoders(&self.topic, self.key.is_some() || self.key_separator.is_some())?;
+        self.cluster.config("klamm-produce")?;
+        self.cluster.knock()?;
+        let copies = self.from_json.then(|| self.schemas.registry.connect().map(Copies::new)).transpose()?;
+        let encoders = self
+            .schemas
+            .encoders(&self.topic, self.key.is_some() || self.from_json || self.key_separator.is_some())?;
         if !context.is_json() {
             self.say_if_new()?;
         }
         let timeout_ms = self.cluster.timeout_ms();
         let mut cluster = self.cluster.config("klamm-produce")?;
-        self.cluster.knock()?;
         cluster.request_timeout_ms = cluster.request_timeout_ms.min(timeout_ms);
         let config = ProducerConfig {
             acks: self.acks.acks(),
@@ -143,27 +157,22 @@ impl Produce {
             }
         };
         let cluster = self.cluster.clone();
-        let tally = match self.file.clone() {
+        let input: Box<dyn io::Read + Send> = match self.file.clone() {
             Some(path) => {
                 let file = std::fs::File::open(&path).map_err(|error| {
                     Failure::new(Exit::Failure, format!("cannot read {}", path.display()), error)
                 })?;
-                produce_lines(&cluster, config, BufReader::new(file), self.parser(encoders), records, tell)?
+                Box::new(file)
             }
             None => {
                 if io::stdin().is_terminal() {
                     say("Type one record per line; press Ctrl-D to finish.");
                 }
-                produce_lines(
-                    &cluster,
-                    config,
-                    BufReader::new(io::stdin()),
-                    self.parser(encoders),
-                    records,
-                    tell,
-                )?
+                Box::new(io::stdin())
             }
         };
+        let input = Text::open(input, self.encoding, self.file.is_some());
+        let tally = produce_lines(&cluster, config, input, self.parser(encoders, copies), records, tell)?;
         tally.outcome()?;
         if let Some(error) = untold.filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
             return Err(Failure::new(Exit::Failure, "cannot write the output", error)
@@ -203,7 +212,7 @@ impl Produce {
     }
 
     /// How a line becomes a record.
-    fn parser(self, encoders: Vec<(Part, Encoder)>) -> Box<ParseLine> {
+    fn parser(self, encoders: Vec<(Part, Encoder)>, mut copies: Option<Copies>) -> Box<ParseLine> {
         let headers: Vec<_> = self
             .headers
             .iter()
@@ -211,12 +220,38 @@ impl Produce {
             .collect();
         let fixed_key = self.key.map(Bytes::from);
         let topic: klamm_wire::Str = self.topic.into();
+        let is_text_file = self.file.is_some() && self.encoding != Charset::Binary;
+        let skips_empty = self.key_separator.is_some()
+            || (is_text_file || self.from_json || !encoders.is_empty()) && self.null.as_deref() != Some("");
+        let mut separator = self.key_separator;
+        let mut may_be_escaped = true;
         Box::new(move |line| {
-            // An empty line is not JSON, and files often end with one.
-            if !encoders.is_empty() && line.trim_ascii().is_empty() && self.null.as_deref() != Some("") {
+            if skips_empty
+                && line.trim_ascii().is_empty()
+                && separator.as_ref().is_none_or(|text| text.as_bytes() != line)
+            {
                 return Ok(None);
             }
-            let (key, value) = match &self.key_separator {
+            if is_text_file && input::is_legacy_text(&line) {
+                return Err(
+                    "it is not UTF-8: use --encoding windows-1252, another encoding, or --encoding binary"
+                        .into(),
+                );
+            }
+            if let Some(copies) = &mut copies {
+                let mut record = ProducerRecord {
+                    topic: topic.clone(),
+                    partition: self.partition,
+                    headers: headers.clone(),
+                    ..ProducerRecord::default()
+                };
+                return copies.read(&line, &encoders, &mut record).map(|()| Some(record));
+            }
+            // The first line decides whether `\t` is a tab or two characters.
+            if std::mem::take(&mut may_be_escaped) && line.contains(&b'\t') {
+                separator = separator.take().map(|text| text.replace("\\t", "\t"));
+            }
+            let (key, value) = match &separator {
                 Some(separator) => {
                     let (key, value) = split_key(line, separator)?;
                     (Some(key), value)

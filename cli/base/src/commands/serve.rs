@@ -94,6 +94,12 @@ pub struct Serve {
     /// on its default port of 127.0.0.1, unless an address is given
     #[arg(long, value_name = "NAME[=HOST:PORT]", value_delimiter = ',', conflicts_with_all = ["check", "health"])]
     with: Vec<String>,
+    /// Start all services, with sample connectors, schemas, queries and a consumer group [default for --data: klamm-demo]
+    #[arg(long, conflicts_with_all = ["check", "health", "secure", "config", "config_from_env"])]
+    demo: bool,
+    /// Let connectors read and write the files in this directory; may be repeated
+    #[arg(long, value_name = "DIR", value_parser = allowed_directory)]
+    allow_directory: Vec<String>,
     /// Turn on TLS, authentication, ACLs and the audit log for the node and its services. Creates certificates, the user admin, and
     /// the profile `secure` for commands
     #[arg(long, conflicts_with_all = ["check", "health", "nodes", "config_from_env"])]
@@ -118,6 +124,14 @@ enum Flush {
     Written,
 }
 
+fn allowed_directory(text: &str) -> Result<String, String> {
+    let path = std::fs::canonicalize(text).map_err(|error| error.to_string())?;
+    path.to_str()
+        .filter(|name| path.is_dir() && !name.contains(','))
+        .map(str::to_owned)
+        .ok_or_else(|| "expected a directory without a comma in its path".into())
+}
+
 impl Serve {
     /// The node that a file describes.
     pub fn configured(config: PathBuf) -> Self {
@@ -132,6 +146,8 @@ impl Serve {
             flush: None,
             log_format: None,
             with: Vec::new(),
+            demo: false,
+            allow_directory: Vec::new(),
             secure: false,
             console: ServiceOptions::default(),
         }
@@ -141,7 +157,11 @@ impl Serve {
     ///
     /// # Errors
     /// The sentence for stderr and the exit code.
-    pub fn run(self, context: &Context) -> Outcome {
+    pub fn run(mut self, context: &Context) -> Outcome {
+        if self.demo {
+            self.with.push("all".into());
+            self.data.get_or_insert_with(|| "klamm-demo".into());
+        }
         self.log_format().into_iter().for_each(logging::speak);
         if self.health {
             return supervisor::check_health();
@@ -162,6 +182,8 @@ impl Serve {
             &self.with,
             protection::Protection::new(&properties, &settings.config, secure)?,
         )?;
+        let node = if self.nodes.is_some() { 1 } else { settings.config.node_id };
+        let services = services.configure(node, self.allow_directory.clone(), self.demo)?;
         self.begin_log(&mut settings, &sources, context)?;
         services.start_validation();
         let preflight = klamm_net::tls::preflight(&settings);

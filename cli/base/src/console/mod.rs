@@ -14,9 +14,9 @@ use klamm_net::pages::{Pages, Router};
 use klamm_reports::html::STYLE;
 
 pub(crate) use services::announce;
-#[doc(hidden)]
-pub use services::has_certificate_login;
 pub use services::{Service, ServiceOptions, service};
+#[doc(hidden)]
+pub use services::{has_certificate_login, masks};
 #[doc(hidden)]
 pub use single_sign_on::{SingleSignOn, single_sign_on};
 

@@ -19,6 +19,29 @@ const HEADING: &str = "Services in the console";
 static KNOWN: Mutex<BTreeMap<&'static str, Service>> = Mutex::new(BTreeMap::new());
 
 static CERTIFICATE_LOGIN: AtomicBool = AtomicBool::new(false);
+static MASKS: std::sync::OnceLock<Vec<(String, String)>> = std::sync::OnceLock::new();
+
+/// The topics and fields of `--mask`.
+pub fn masks() -> &'static [(String, String)] {
+    MASKS.get().map_or(&[], Vec::as_slice)
+}
+
+fn parse_mask(text: &str) -> Result<(String, String), &'static str> {
+    let is_topic = |topic: &str| {
+        !topic.is_empty()
+            && topic
+                .trim_end_matches('*')
+                .chars()
+                .all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+    };
+    let is_field =
+        |field: &str| !field.is_empty() && field == field.trim() && !field.contains([',', '*', '[']);
+    let (topic, field) = text
+        .split_once(':')
+        .filter(|(topic, field)| is_topic(topic) && is_field(field))
+        .ok_or("expected one topic and one field, such as orders:card or 'shop.*:email'")?;
+    Ok((topic.to_owned(), field.to_lowercase()))
+}
 
 /// Whether this process has `--certificate-login`.
 pub fn has_certificate_login() -> bool {
@@ -86,6 +109,9 @@ pub struct ServiceOptions {
     /// Let visitors of a broker's console log in with their client certificates
     #[arg(long, help_heading = HEADING)]
     certificate_login: bool,
+    /// Hide the fields and headers with this name, at any depth; TOPIC may end with *. May be repeated
+    #[arg(long, value_name = "TOPIC:FIELD", value_parser = parse_mask, help_heading = HEADING)]
+    mask: Vec<(String, String)>,
 }
 
 impl ServiceOptions {
@@ -96,6 +122,7 @@ impl ServiceOptions {
     pub fn give_to_console(&self) -> Outcome {
         self.oidc_config.as_deref().map(super::SingleSignOn::install).transpose()?;
         CERTIFICATE_LOGIN.fetch_or(self.certificate_login, Ordering::Relaxed);
+        MASKS.get_or_init(|| self.mask.clone());
         self.registry.give_to_console()?;
         let registry = self.registry.properties()?;
         let url = registry.iter().rfind(|(key, _)| key == URL_KEY).map(|(_, url)| url.clone());

@@ -22,7 +22,7 @@ pub(crate) use rights::{Right, ServiceRights};
 pub(crate) use sessions::{Notice, Session, Sessions, is_from, secret};
 pub(crate) use single_sign_on::{CALLBACK_PATH, START_PATH, callback_route, start_route};
 pub(crate) use standalone::{ADMINISTRATOR, Admission};
-pub(crate) use standing::Standing;
+pub(crate) use standing::{Login, Standing};
 
 impl Console {
     /// The session of a request, if it has one that is still valid; `Err` if that cannot be checked.

@@ -50,6 +50,16 @@ pub(crate) struct Session {
 }
 
 impl Session {
+    pub(crate) fn new(login: Login, sampler: Arc<Sampler>) -> Self {
+        let (now, (clients, registry, notice)) = (Instant::now(), Default::default());
+        Self { login, token: secret(), sampler, clients, registry, notice, begun: now, used: Mutex::new(now) }
+    }
+
+    /// The changes to this session's cluster.
+    pub(crate) fn changes<'a>(&'a self, console: &'a crate::Console) -> &'a crate::timeline::Changes {
+        self.login.cluster.as_ref().map_or(&console.changes, |cluster| &cluster.changes)
+    }
+
     fn is_over(&self) -> bool {
         self.begun.elapsed() > AGE_MAX || lock(&self.used).elapsed() > IDLE_MAX
     }
@@ -88,6 +98,13 @@ impl Session {
 pub(crate) struct Sessions(Mutex<BTreeMap<String, Arc<Session>>>);
 
 impl Sessions {
+    /// Keeps only the cookie and the age.
+    pub(crate) fn replace(&self, old: &Arc<Session>, login: Login, sampler: Arc<Sampler>) {
+        if let Some(session) = lock(&self.0).values_mut().find(|session| Arc::ptr_eq(session, old)) {
+            *session = Arc::new(Session { begun: old.begun, ..Session::new(login, sampler) });
+        }
+    }
+
     /// Whose cookie this is.
     pub(crate) fn of(&self, headers: &HeaderMap) -> Option<Arc<Session>> {
         let key = key_of(headers)?;
@@ -100,17 +117,7 @@ impl Sessions {
 
     /// Lets somebody in. The cookie to be set.
     pub(crate) fn begin(&self, login: Login, sampler: Arc<Sampler>, is_secure: bool) -> String {
-        let now = Instant::now();
-        let session = Session {
-            login,
-            token: secret(),
-            sampler,
-            clients: Mutex::default(),
-            registry: Mutex::default(),
-            notice: Mutex::default(),
-            begun: now,
-            used: Mutex::new(now),
-        };
+        let session = Session::new(login, sampler);
         let key = secret();
         let mut all = lock(&self.0);
         all.retain(|_, session| !session.is_over());

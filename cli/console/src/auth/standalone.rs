@@ -1,5 +1,7 @@
 //! Logins to a console that runs without a node.
 
+use std::sync::Arc;
+
 use klamm_cli_base::connection::ClusterOptions;
 use klamm_cli_base::exit::Failure;
 use klamm_core::security::Principal;
@@ -9,6 +11,7 @@ use ring::digest::{SHA256, digest};
 use super::door::Door;
 use super::passwords::{check_at_broker, refused};
 use super::standing::Login;
+use crate::clusters::Cluster;
 
 /// The only user of a console with its own password.
 pub(crate) const ADMINISTRATOR: &str = "admin";
@@ -17,9 +20,18 @@ pub(crate) const ADMINISTRATOR: &str = "admin";
 #[derive(Clone)]
 pub(crate) enum Admission {
     /// Visitors who know this password. They all use these client settings.
-    Password(String, ClusterOptions),
+    Password(String, Vec<Arc<Cluster>>),
     /// The users of the cluster, each with their own credentials.
     Kafka(Door),
+}
+
+impl Login {
+    pub(crate) fn of_administrator(password: &str, cluster: &Arc<Cluster>) -> Self {
+        let asker = Asker { principal: Principal::user(ADMINISTRATOR), host: Host::Any };
+        let mut login = Self::new(ADMINISTRATOR.into(), password, cluster.options.clone(), asker, Vec::new());
+        login.cluster = Some(cluster.clone());
+        login
+    }
 }
 
 impl Admission {
@@ -32,14 +44,13 @@ impl Admission {
     pub(super) fn check(&self, user: String, password: &str) -> Result<Login, Failure> {
         match self {
             Self::Kafka(door) => check_at_broker(std::slice::from_ref(door), user, Vec::new(), password),
-            Self::Password(expected, options) => {
+            Self::Password(expected, clusters) => {
                 // The time of a comparison of digests reveals nothing about the password.
                 let [given, expected] = [password, expected].map(|text| digest(&SHA256, text.as_bytes()));
                 if given.as_ref() != expected.as_ref() || user != ADMINISTRATOR {
                     return Err(refused());
                 }
-                let asker = Asker { principal: Principal::user(ADMINISTRATOR), host: Host::Any };
-                Ok(Login::new(user, password, options.clone(), asker, Vec::new()))
+                Ok(Login::of_administrator(password, &clusters[0]))
             }
         }
     }

@@ -34,6 +34,8 @@ pub(crate) struct Login {
     pub(crate) options: ClusterOptions,
     /// Who the brokers take the console for: the user, or `User:ANONYMOUS` on a listener without SASL.
     pub(crate) asker: Asker,
+    /// The cluster that the administrator of `klamm console` has chosen.
+    pub(crate) cluster: Option<std::sync::Arc<crate::clusters::Cluster>>,
     /// As they were before the password was checked. Empty for a user of `PLAIN` alone, whom only a restart removes.
     credentials: Credentials,
     checked: Mutex<Instant>,
@@ -63,6 +65,7 @@ impl Login {
             user,
             password: password.to_owned(),
             grant: None,
+            cluster: None,
             delegation: None,
             groups: Default::default(),
             options,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use klamm_cli_base::exit::Failure;
-use klamm_cli_base::health::quorum_warnings;
+
 use klamm_cli_base::render::counted;
 use klamm_client::admin::ClusterDescription;
 use klamm_core::security::acl::Operation;
@@ -13,28 +13,26 @@ use super::{brokers, charts};
 use crate::auth::Right;
 use crate::sampler::{Sample, Sampled};
 use crate::ui::{self, Page, Table, Tone, Unit};
-use crate::{Visit, timeline};
+use crate::{Visit, doctor, timeline};
 
 /// The rows of each list on this page.
 const ROWS: usize = 5;
-const NO_CONTROLLER: &str = "No active controller: the cluster cannot be changed, and this page shows the broker's last known \
-                             state. A majority of the voters must be running and able to reach each other.";
 
 pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let (sampled, cluster) = (visit.sampled()?, visit.admin.describe_cluster()?);
     // Last, because without a controller every later request would wait behind this one.
     let described = visit.admin.describe_quorum_soon();
-    let has_controller = !matches!(described, Ok(None));
+    let (earlier, restarts) = (visit.session.sampler.earlier(), restarts());
+    let findings = doctor::examine(
+        visit,
+        &cluster,
+        described.as_ref().ok(),
+        earlier.as_deref().unwrap_or(&sampled.now),
+        &sampled.now,
+    );
     let quorum = described.ok().flatten();
-    let mut problems = problems(&sampled.now, unavailable(&cluster, &sampled.now));
-    problems.extend(quorum.iter().flat_map(quorum_warnings));
-    let (outages, restarts) = service_failures();
-    problems.extend(outages);
-    if !has_controller {
-        problems.insert(0, NO_CONTROLLER.to_owned());
-    }
     let body = html! {
-        @if !problems.is_empty() { (ui::notice(Tone::Bad, &html! { (problems.join(" ")) })) }
+        (doctor::show(&findings))
         @if !restarts.is_empty() { (ui::note(&restarts.join(" "))) }
         (figures(&cluster, &sampled.now, quorum.as_ref().map(|quorum| quorum.leader)))
         @if !visit.may(Right::on_cluster(Operation::Describe)) {
@@ -48,32 +46,13 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
         }
         (ui::section_with("Recent events", &ui::link("/timeline", "Full timeline"), &timeline::recent(visit, ROWS)))
     };
-    let (tone, verdict) =
-        if problems.is_empty() { (Tone::Good, "healthy") } else { (Tone::Bad, "needs attention") };
+    let (tone, verdict) = if findings.iter().all(|finding| !finding.is_problem) {
+        (Tone::Good, "healthy")
+    } else {
+        (Tone::Bad, "needs attention")
+    };
     let id = html! { span.quiet.optional { "Cluster id " code { (ui::name(&cluster.cluster_id)) } } };
     Ok(Page::new("Cluster", body).badge(tone, verdict).actions(id))
-}
-
-/// Sentences about the services of this process: those that are down, and those that have recovered.
-fn service_failures() -> (Vec<String>, Vec<String>) {
-    let (mut outages, mut restarts) = (Vec::new(), Vec::new());
-    for (name, health) in klamm_net::services::all() {
-        if health.is_down {
-            outages.push(format!("The service {name} is down; the log has the cause."));
-        } else if health.failures > 0 {
-            restarts.push(format!(
-                "The service {name} was restarted after {}.",
-                counted(health.failures, "failure")
-            ));
-        }
-    }
-    (outages, restarts)
-}
-
-/// Brokers that are fenced. Kafka before 4.0 does not list those, but they still have replicas.
-fn unavailable(cluster: &ClusterDescription, sample: &Sample) -> usize {
-    let unlisted = sample.loads.keys().filter(|id| cluster.brokers.iter().all(|broker| broker.id != **id));
-    cluster.brokers.iter().filter(|broker| broker.is_fenced).count() + unlisted.count()
 }
 
 fn figures(cluster: &ClusterDescription, sample: &Sample, controller: Option<i32>) -> Markup {
@@ -85,7 +64,10 @@ fn figures(cluster: &ClusterDescription, sample: &Sample, controller: Option<i32
         html! { (ui::count(Some(own))) @if internal > 0 { small { " + " (ui::count(Some(internal))) " internal" } } }
     };
     ui::stats(&[
-        ("Brokers online", html! { (online) small { " of " (online + unavailable(cluster, sample)) } }),
+        (
+            "Brokers online",
+            html! { (online) small { " of " (online + doctor::unavailable(cluster, sample).len()) } },
+        ),
         ("Topics", split(topics(false).count(), topics(true).count())),
         ("Partitions", split(partitions(false), partitions(true))),
         ("Groups", ui::count(Some(sample.groups.len()))),
@@ -121,29 +103,6 @@ fn lagging(sampled: &Sampled) -> Markup {
         .all()
 }
 
-/// What needs an operator, one sentence each.
-fn problems(sample: &Sample, fenced: usize) -> Vec<String> {
-    let ills = || sample.topics.values().map(|topic| &topic.ills);
-    let all = [
-        (ills().map(|it| it.without_leader).sum(), "partition is offline", "partitions are offline"),
-        (fenced, "broker is fenced", "brokers are fenced"),
-        (
-            ills().map(|it| it.under_replicated).sum(),
-            "partition is under-replicated",
-            "partitions are under-replicated",
-        ),
-        (
-            sample.disks.values().map(|it| it.failed).sum(),
-            "log directory has failed",
-            "log directories have failed",
-        ),
-    ];
-    let present = all.into_iter().filter(|(count, ..)| *count > 0);
-    present
-        .map(|(count, one, several)| format!("{count} {}.", if count == 1 { one } else { several }))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -160,4 +119,14 @@ mod tests {
             ["1 partition is offline.", "1 broker is fenced.", "3 partitions are under-replicated."]
         );
     }
+}
+
+fn restarts() -> Vec<String> {
+    let restarted =
+        klamm_net::services::all().into_iter().filter(|(_, health)| !health.is_down && health.failures > 0);
+    restarted
+        .map(|(name, health)| {
+            format!("The service {name} was restarted after {}.", counted(health.failures, "failure"))
+        })
+        .collect()
 }

@@ -57,7 +57,7 @@ fn table<'a>(groups: Vec<Listed<'a>>, sampled: &'a Sampled) -> Table<'a, Listed<
         .optional()
         .text("State", |(_, group)| ui::badge(tone(&group.listing.state), &group.listing.state))
         .by_text("state", |(_, group)| group.listing.state.to_string())
-        .text("Type", |(_, group)| ui::name(&group.listing.group_type.to_lowercase()))
+        .text("Type", |(_, group)| html! { (ui::visible(&group.listing.group_type.to_lowercase())) })
         .by_text("type", |(_, group)| group.listing.group_type.to_string())
         .optional()
         .text("Topics", |(_, group)| topics(group))

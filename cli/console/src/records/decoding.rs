@@ -4,21 +4,28 @@ use std::fmt::Write as _;
 
 use bytes::Bytes;
 use klamm_cli_base::schemas::{Part, of_console};
+use klamm_cli_base::when::show_time;
 use klamm_client::consumer::ConsumerRecord;
 use serde::de::IgnoredAny;
+use serde_json::{Value, json};
 
+use super::packed;
 use crate::fields::Fields;
+
+const YEARS_2001_TO_2100: std::ops::Range<i64> = 978_307_200_000..4_102_444_800_000;
 
 /// Larger texts are not parsed as JSON.
 pub(super) const JSON_BYTES_MAX: usize = 4 << 20;
 
 /// The values of the fields `key-as` and `value-as`, with their labels.
-pub(super) const DECODERS: [(&str, &str); 6] = [
+pub(super) const DECODERS: [(&str, &str); 8] = [
     ("", "automatic"),
     ("text", "text"),
     ("json", "JSON"),
     ("integer", "integer"),
     ("hex", "hex"),
+    ("msgpack", "MessagePack"),
+    ("cbor", "CBOR"),
     ("schema", "Avro, Protobuf or JSON Schema"),
 ];
 
@@ -30,6 +37,8 @@ enum Decoder {
     Json,
     Integer,
     Hex,
+    MessagePack,
+    Cbor,
     Schema,
 }
 
@@ -59,12 +68,40 @@ pub(super) struct Decoded {
 }
 
 impl Decoders {
+    /// Without the visitor's choices.
+    pub(super) fn automatic(&self) -> Self {
+        Self { registry: self.registry.clone(), ..Self::default() }
+    }
+
+    /// Streams and SQL append the start of a window to its key, and before it the end of a session.
+    fn windowed(&self, record: &ConsumerRecord, bytes: &Bytes) -> Option<Decoded> {
+        let mut key = bytes.clone();
+        let mut take_time = || {
+            let ms = Some(i64::from_be_bytes(*key.last_chunk()?))
+                .filter(|ms| key.len() > 8 && YEARS_2001_TO_2100.contains(ms))?;
+            key.truncate(key.len() - 8);
+            Some(show_time(ms))
+        };
+        let (start, end) = (take_time()?, take_time());
+        let inner = self.whole(&ConsumerRecord { key: Some(key), ..record.clone() }, Part::Key);
+        let key: Value = match &inner.content {
+            Content::Json(text) => serde_json::from_slice(text).ok()?,
+            Content::Text(text) => String::from_utf8_lossy(text).into(),
+            _ => return None,
+        };
+        let mut json = json!({"key": key, "window_start": start});
+        end.into_iter().for_each(|end| json["window_end"] = end.into());
+        converted(Some(json), &format!("{} with a window", inner.format))
+    }
+
     pub(super) fn of(fields: &Fields) -> Self {
         let decoder = |name: &str| match fields.text(name) {
             "text" => Decoder::Text,
             "json" => Decoder::Json,
             "integer" => Decoder::Integer,
             "hex" => Decoder::Hex,
+            "msgpack" => Decoder::MessagePack,
+            "cbor" => Decoder::Cbor,
             "schema" => Decoder::Schema,
             _ => Decoder::Automatic,
         };
@@ -72,13 +109,18 @@ impl Decoders {
     }
 
     pub(super) fn decode(&self, record: &ConsumerRecord, part: Part) -> Decoded {
+        let key = record.key.as_ref().filter(|_| part == Part::Key && matches!(self.key, Decoder::Automatic));
+        key.and_then(|key| self.windowed(record, key)).unwrap_or_else(|| self.whole(record, part))
+    }
+
+    fn whole(&self, record: &ConsumerRecord, part: Part) -> Decoded {
         let Some(bytes) = part.of(record) else {
             return Decoded { content: Content::Null, format: String::new() };
         };
         let decoder = if part == Part::Key { self.key } else { self.value };
         let registry =
             self.registry.as_ref().filter(|_| matches!(decoder, Decoder::Automatic | Decoder::Schema));
-        let Some(framed) = registry.and_then(|registry| registry.decode(record, part)) else {
+        let Some(framed) = registry.and_then(|registry| registry.decode_plain(record, part)) else {
             return plain(decoder, bytes);
         };
         let format = format!("schema {}", framed.id_text());
@@ -97,6 +139,11 @@ fn plain(decoder: Decoder, bytes: &Bytes) -> Decoded {
         Decoder::Text => decoded(Content::Text(bytes.clone()), "text"),
         Decoder::Hex => decoded(Content::Binary(bytes.clone()), "hex"),
         Decoder::Json if is_json(bytes) => decoded(Content::Json(bytes.clone()), "JSON"),
+        Decoder::MessagePack => converted(packed::message_pack(bytes), "MessagePack")
+            .unwrap_or_else(|| not("MessagePack of at most 1 MiB")),
+        Decoder::Cbor => {
+            converted(packed::cbor(bytes), "CBOR").unwrap_or_else(|| not("CBOR of at most 1 MiB"))
+        }
         Decoder::Json => not("JSON of at most 4 MiB"),
         Decoder::Integer => integer(bytes).unwrap_or_else(|| not("an integer of 1, 2, 4 or 8 bytes")),
         Decoder::Schema if of_console().is_none() => not("decoded: the console has no schema registry"),
@@ -112,6 +159,10 @@ fn automatic(bytes: &Bytes) -> Decoded {
             (Content::Json(bytes.clone()), "JSON")
         }
         Some(_) => (Content::Text(bytes.clone()), "text"),
+        None if let Some(map) = converted(packed::message_pack(bytes).filter(has_fields), "MessagePack") => {
+            return map;
+        }
+        None if let Some(map) = converted(packed::cbor(bytes).filter(has_fields), "CBOR") => return map,
         None => match integer(bytes).filter(|_| bytes.len() >= 4 && matches!(bytes[0], 0 | 0xff)) {
             Some(integer) => return integer,
             None => (Content::Binary(bytes.clone()), "hex"),
@@ -133,6 +184,15 @@ fn integer(bytes: &[u8]) -> Option<Decoded> {
         content: Content::Json(number.to_string().into()),
         format: format!("{}-bit integer", 8 * bytes.len()),
     })
+}
+
+fn converted(json: Option<Value>, format: &str) -> Option<Decoded> {
+    Some(Decoded { content: Content::Json(json?.to_string().into()), format: format.to_owned() })
+}
+
+/// Almost any short sequence of bytes is some value in a packed format.
+fn has_fields(json: &Value) -> bool {
+    json.as_object().is_some_and(|fields| fields.keys().any(|name| name.starts_with(char::is_alphabetic)))
 }
 
 impl Content {

@@ -10,6 +10,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use klamm_client::consumer::ConsumerRecord;
 
+use super::decoding::Content;
 use super::reading::{Reading, Search};
 use crate::auth::{Session, Standing};
 use crate::handlers::streamed;
@@ -17,6 +18,7 @@ use crate::{Console, Visit, wait};
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_cli_base::record_json::record_as_json;
 use klamm_cli_base::render::joined;
+use klamm_cli_base::schemas::Part;
 use klamm_cli_base::when::show_time;
 
 /// Records that are read, sorted and sent together.
@@ -28,6 +30,7 @@ const PARTITIONS_MAX: usize = 8;
 struct Export {
     reading: Reading,
     is_csv: bool,
+    is_decoded: bool,
     first: String,
 }
 
@@ -48,14 +51,15 @@ fn begin(visit: &mut Visit<'_>) -> Result<Export, Failure> {
         return Err(failure.next("try again, or export the other partitions one by one"));
     }
     let is_csv = visit.fields.text("as") == "csv";
+    let is_decoded = visit.fields.text("as") != "original";
     let head = if is_csv { "topic,partition,offset,time,key,value\r\n" } else { "" };
-    let first = head.to_owned() + &part(&mut reading, is_csv)?;
+    let first = head.to_owned() + &part(&mut reading, is_csv, is_decoded)?;
     reading.partitions_max = PARTITIONS_MAX;
-    Ok(Export { reading, is_csv, first })
+    Ok(Export { reading, is_csv, is_decoded, first })
 }
 
 fn stream(console: Arc<Console>, session: Arc<Session>, export: Export) -> Response {
-    let Export { mut reading, is_csv, first } = export;
+    let Export { mut reading, is_csv, is_decoded, first } = export;
     let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "._-".contains(*letter);
     let topic: String = reading.search().topic.chars().filter(is_plain).collect();
     let (extension, kind) =
@@ -75,7 +79,7 @@ fn stream(console: Arc<Console>, session: Arc<Session>, export: Export) -> Respo
                 return;
             }
             next = match wait(session.login.standing(&console)) {
-                Standing::Valid => part(&mut reading, is_csv),
+                Standing::Valid => part(&mut reading, is_csv, is_decoded),
                 _ => Err(Failure::new(Exit::Failure, "the session has ended", "it is no longer valid")),
             };
             if let Err(error) = &next {
@@ -88,9 +92,29 @@ fn stream(console: Arc<Console>, session: Arc<Session>, export: Export) -> Respo
 }
 
 /// The lines of the next matches.
-fn part(reading: &mut Reading, is_csv: bool) -> Result<String, Failure> {
+fn part(reading: &mut Reading, is_csv: bool, is_decoded: bool) -> Result<String, Failure> {
+    let decoders = reading.search().decoders.clone();
     let (lines, _) = reading.next(&|record| {
-        let line = if is_csv { csv_line(record) } else { format!("{}\n", record_as_json(record)) };
+        let (mut shown, mut converted) = (record.clone(), Vec::new());
+        for part in [Part::Key, Part::Value].into_iter().filter(|_| is_decoded) {
+            match decoders.decode(record, part).content {
+                Content::Json(text) if is_csv => part.set(&mut shown, text),
+                Content::Json(text) if Some(&text) != part.of(record) => {
+                    converted.extend(serde_json::from_slice(&text).map(|json| (part, json)))
+                }
+                binary @ Content::Binary(_) if is_csv => {
+                    part.set(&mut shown, binary.preview(usize::MAX).trim_end().to_owned().into())
+                }
+                _ => {}
+            }
+        }
+        let line = if is_csv {
+            csv_line(&shown)
+        } else {
+            let mut json = record_as_json(record);
+            converted.into_iter().for_each(|(part, value)| json[part.name()] = value);
+            format!("{json}\n")
+        };
         let bytes = line.len();
         (line, bytes)
     })?;

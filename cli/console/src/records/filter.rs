@@ -1,6 +1,6 @@
 //! Filters on the fields of records, such as `customer.id = 17 and header.source contains web`.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::cmp::Ordering;
 
 use klamm_cli_base::schemas::Part;
@@ -21,6 +21,8 @@ pub(super) struct Filter(Vec<Vec<Condition>>);
 struct Condition {
     source: Source,
     test: Test,
+    /// Whether a record had the field, once one was tested.
+    is_found: Cell<Option<bool>>,
 }
 
 enum Source {
@@ -61,7 +63,19 @@ fn tokens(mut rest: &str) -> Result<Vec<Token>, String> {
     }
 }
 
+fn find<'a>(whole: Option<&'a Value>, path: &[String]) -> Option<&'a Value> {
+    path.iter().try_fold(whole?, |value, step| child(value, step))
+}
+
 impl Filter {
+    /// The fields that no tested record had.
+    pub(super) fn missing(&self) -> impl Iterator<Item = String> {
+        self.0.iter().flatten().filter_map(|condition| match &condition.source {
+            Source::Part(_, path) if condition.is_found.get() == Some(false) => Some(path.join(".")),
+            _ => None,
+        })
+    }
+
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         if text.len() > FILTER_BYTES_MAX {
             return Err(format!("it is longer than {FILTER_BYTES_MAX} bytes"));
@@ -84,13 +98,19 @@ impl Filter {
 
     pub(super) fn matches(&self, record: &ConsumerRecord, decoders: &Decoders) -> bool {
         let parts = [OnceCell::new(), OnceCell::new()];
+        let with_branches = parts.clone();
         let holds = |condition: &Condition| match &condition.source {
             Source::Part(part, path) => {
                 let whole =
                     parts[*part as usize].get_or_init(|| json(&decoders.decode(record, *part).content));
-                let field = whole
-                    .as_ref()
-                    .and_then(|whole| path.iter().try_fold(whole, |value, step| child(value, step)));
+                // A path may also name the branch of a union, as in `gender.string`.
+                let named = || {
+                    with_branches[*part as usize].get_or_init(|| {
+                        json(&Content::Json(decoders.registry.as_ref()?.decode(record, *part)?.json.ok()?))
+                    })
+                };
+                let field = find(whole.as_ref(), path).or_else(|| find(named().as_ref(), path));
+                condition.is_found.set(condition.is_found.get().max(Some(field.is_some())));
                 field.is_some_and(|field| condition.test.passes(field))
             }
             Source::Header(wanted) => {
@@ -126,7 +146,7 @@ impl Condition {
             _ => return Err("each condition has the form FIELD OPERATOR VALUE, or FIELD exists".to_owned()),
         };
         if let Some(name) = field.text.strip_prefix("header.") {
-            return Ok(Self { source: Source::Header(name.to_owned()), test });
+            return Ok(Self { source: Source::Header(name.to_owned()), test, is_found: Cell::default() });
         }
         let mut path = field.text.split(['.', '[', ']']).filter(|step| !step.is_empty()).peekable();
         let part = if path.next_if(|first| ["key", "value"].contains(first)) == Some("key") {
@@ -134,7 +154,11 @@ impl Condition {
         } else {
             Part::Value
         };
-        Ok(Self { source: Source::Part(part, path.map(str::to_owned).collect()), test })
+        Ok(Self {
+            source: Source::Part(part, path.map(str::to_owned).collect()),
+            test,
+            is_found: Cell::default(),
+        })
     }
 }
 

@@ -1,8 +1,11 @@
 //! Records: found by position, time and content, followed live, and produced.
 
 mod decoding;
+mod example;
 pub(crate) mod export;
 mod filter;
+mod masks;
+mod packed;
 mod reading;
 pub(crate) mod record;
 mod scan;
@@ -18,6 +21,7 @@ use crate::fields::Fields;
 use crate::ui::{self, Form, Page, Tone};
 use crate::{Visit, topics};
 use decoding::DECODERS;
+pub(crate) use masks::Mask;
 pub(crate) use reading::{Bounds, Reading, Search, bounds, led, record_at};
 use record::View;
 pub(crate) use sending::produce;
@@ -105,6 +109,7 @@ fn results(visit: &mut Visit<'_>, search: Search) -> Result<Markup, Failure> {
     if !reading.rest.is_empty() {
         summary.push_str(if search.has_filter() { "; there are more to search" } else { "; there are more" });
     }
+    let missing = html! { @for field in search.filter.missing() { "No searched record has the field " code { (ui::name(&field)) } ". " } };
     let export = |format: &str| {
         format!(
             "/records/export{}",
@@ -120,12 +125,13 @@ fn results(visit: &mut Visit<'_>, search: Search) -> Result<Markup, Failure> {
                 span.when { "Time (UTC)" } span.partition { "Partition" } span.offset { "Offset" } span.key { "Key" } span.value { "Value" }
             }
             @for line in &lines { (line) }
-            @if lines.is_empty() { (ui::empty(if search.has_filter() { "No matching records" } else { "No records" }, &html! {})) }
+            @if lines.is_empty() { (ui::empty(if search.has_filter() { "No matching records" } else { "No records" }, &missing)) }
         }
         div.pager {
             span {
                 (summary) ". Export all as "
-                a href=(export("jsonl")) download { "JSON lines" } " or " a href=(export("csv")) download { "CSV" } "."
+                a href=(export("jsonl")) download { "JSON lines" } " or " a href=(export("csv")) download { "CSV" }
+                ", or with the " a href=(export("original")) download { "original bytes" } "."
             }
             (pages(fields, &reading))
         }

@@ -35,7 +35,7 @@ pub(crate) struct Search {
     key: String,
     value: String,
     header: String,
-    filter: Filter,
+    pub(super) filter: Filter,
     pub(super) decoders: Decoders,
     pub(crate) count: usize,
     /// Where an earlier page stopped, by partition: the next offset, or the end of the rest for the newest records.
@@ -235,7 +235,12 @@ impl Reading {
         keep: &dyn Fn(&ConsumerRecord) -> Option<(T, usize)>,
     ) -> Result<(Vec<T>, usize), Failure> {
         let Self { search, scanner, .. } = self;
-        let keep = |record: &ConsumerRecord| search.selects(record).then(|| keep(record))?;
+        let mask = super::Mask::of(&search.topic);
+        let keep = |record: &ConsumerRecord| {
+            let masked = mask.as_ref().map(|mask| mask.apply(record, &search.decoders));
+            let record = masked.as_ref().unwrap_or(record);
+            search.selects(record).then(|| keep(record))?
+        };
         let wanted = Wanted {
             is_newest_first: search.is_newest_first(),
             count_max: search.count,

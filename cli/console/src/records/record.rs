@@ -71,7 +71,7 @@ impl<'a> View<'a> {
 
     fn again(&self, is_read_only: bool) -> Markup {
         let href = format!("/records?{}&begin=offset&count=1&again=1#send-a-record", self.query);
-        html! { @if !is_read_only { (ui::button(&href, "Send again")) } }
+        html! { @if !is_read_only && super::Mask::of(&self.record.partition.topic).is_none() { (ui::button(&href, "Send again")) } }
     }
 
     fn details(&self, bytes_max: usize) -> Markup {

@@ -46,6 +46,7 @@ pub(super) fn panel(visit: &mut Visit<'_>, topic: &str) -> Result<Option<Markup>
     if fields.is_set("again")
         && let (Some(index), Some(offset)) = (fields.number("partition")?, fields.number::<i64>("at")?)
     {
+        super::Mask::refuse(topic)?;
         let ConsumerRecord { key, value, headers, .. } = record_at(visit, topic, index, offset)?;
         record = ProducerRecord { key, value, headers, ..record };
         partition = index.to_string();
@@ -60,11 +61,14 @@ pub(super) fn panel(visit: &mut Visit<'_>, topic: &str) -> Result<Option<Markup>
         None => fixed.push("key"),
     }
     form = form.hinted("Partition", "partition", &partition, "chosen by key");
+    let subjects = schemas::subjects(visit, topic);
+    let of_value = subjects.iter().find(|(part, _)| part.name() == "value" && !fields.is_set("again"));
+    let example = of_value.and_then(|(_, subject)| super::example::of(visit, subject));
     match editable(record.value.as_ref(), true) {
-        Some(value) => form = form.lines("Value", "value", value, 6),
+        Some(value) => form = form.lines("Value", "value", example.as_deref().unwrap_or(value), 6),
         None => fixed.push("value"),
     }
-    for (part, subject) in schemas::subjects(visit, topic) {
+    for (part, subject) in subjects {
         if !fixed.contains(&part.name()) {
             let label =
                 format!("Validate and convert the {} with the latest schema of {subject}", part.name());
@@ -131,6 +135,7 @@ pub(crate) fn send(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     if let (Some(partition), Some(offset)) =
         (fields.number("source-partition")?, fields.number("source-offset")?)
     {
+        super::Mask::refuse(&topic)?;
         let ConsumerRecord { key, value, headers, .. } = record_at(visit, &topic, partition, offset)?;
         record = ProducerRecord { key, value, headers, ..record };
     }

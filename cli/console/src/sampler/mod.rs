@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use klamm_cli_base::connection::AdminSession;
 use klamm_cli_base::exit::Failure;
-use klamm_core::security::Principal;
 
 use crate::auth::Session;
 use crate::ui::Series;
@@ -28,13 +27,14 @@ const INTERVAL_MIN: Duration = Duration::from_secs(3);
 const INTERVAL_MAX: Duration = Duration::from_secs(30);
 /// A sample that takes less is taken anew for each page.
 const CHEAP: Duration = Duration::from_millis(100);
+const COMPARED_MS: i64 = 90_000;
 
 /// The samplers of a console, by principal. Sessions own them.
 #[derive(Default)]
 pub(crate) struct Samplers(Mutex<BTreeMap<String, Weak<Sampler>>>);
 
 impl Samplers {
-    pub(crate) fn of(&self, principal: &Principal) -> Arc<Sampler> {
+    pub(crate) fn of(&self, principal: &dyn std::fmt::Display) -> Arc<Sampler> {
         let mut all = lock(&self.0);
         all.retain(|_, sampler| sampler.strong_count() > 0);
         let known = all.entry(principal.to_string()).or_default();
@@ -47,6 +47,7 @@ impl Samplers {
     pub(crate) fn invalidate(&self) {
         for sampler in lock(&self.0).values().filter_map(Weak::upgrade) {
             lock(&sampler.state).changed = Some(Instant::now());
+            *lock(&sampler.findings) = None;
         }
     }
 }
@@ -56,6 +57,7 @@ pub(crate) struct Sampler {
     state: Mutex<State>,
     /// Held while a sample is taken.
     turn: Mutex<()>,
+    pub(crate) findings: Mutex<Option<(Instant, Vec<crate::doctor::Finding>)>>,
 }
 
 #[derive(Default)]
@@ -66,6 +68,8 @@ struct State {
     costs: [Option<Duration>; 2],
     changed: Option<Instant>,
     history: History,
+    /// Up to two samples, `COMPARED_MS` apart, the older one first.
+    earlier: Vec<Arc<Sample>>,
     /// The last visitor and the time of the visit. It is set while the background task runs.
     watcher: Option<(Weak<Session>, Instant)>,
 }
@@ -89,6 +93,11 @@ impl State {
 }
 
 impl Sampler {
+    /// A sample from up to three minutes ago.
+    pub(crate) fn earlier(&self) -> Option<Arc<Sample>> {
+        lock(&self.state).earlier.first().cloned()
+    }
+
     /// The latest sample if it is young enough, or else a new one.
     fn get(
         &self,
@@ -109,6 +118,10 @@ impl Sampler {
         let mut state = lock(&self.state);
         state.costs = [state.costs[1], Some(began.elapsed())];
         state.history.add(&sample);
+        state.earlier.retain(|earlier| sample.at_ms - earlier.at_ms < 2 * COMPARED_MS);
+        if state.earlier.last().is_none_or(|last| sample.at_ms - last.at_ms >= COMPARED_MS) {
+            state.earlier.push(sample.clone());
+        }
         state.latest = Some((began, sample.clone()));
         Ok(Sampled { now: sample, points: state.history.points.iter().cloned().collect() })
     }

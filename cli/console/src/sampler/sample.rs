@@ -35,7 +35,7 @@ pub(crate) struct Sample {
     /// The times of produce requests since the start of each broker in this process.
     pub(crate) produce_times: BTreeMap<i32, Histogram>,
     /// The time of one small request.
-    pub(super) round_trip: Duration,
+    pub(crate) round_trip: Duration,
 }
 
 #[derive(Default)]
@@ -46,16 +46,16 @@ pub(crate) struct TopicSample {
     /// The size of all replicas.
     pub(crate) bytes: Option<u64>,
     /// The partitions whose leaders have responded, by index. A map would take ten times the memory for a small topic.
-    pub(super) partitions: Vec<Option<PartitionSample>>,
+    pub(crate) partitions: Vec<Option<PartitionSample>>,
 }
 
 #[derive(Clone, Copy, Default)]
-pub(super) struct PartitionSample {
-    pub(super) leader: i32,
-    pub(super) start: Offset,
-    pub(super) end: Offset,
+pub(crate) struct PartitionSample {
+    pub(crate) leader: i32,
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
     /// The size of the leader's replica.
-    pub(super) bytes: Option<i64>,
+    pub(crate) bytes: Option<i64>,
 }
 
 pub(crate) struct GroupSample {
@@ -70,7 +70,7 @@ pub(crate) struct GroupSample {
 pub(crate) struct Progress {
     /// A partition without a committed offset counts with all its records.
     pub(crate) lag: i64,
-    pub(super) committed: BTreeMap<i32, Offset>,
+    pub(crate) committed: BTreeMap<i32, Offset>,
 }
 
 /// The log directories of one broker.
@@ -109,7 +109,7 @@ impl Disk {
 
 impl Sample {
     /// Asks the cluster. Parts that are refused or late stay unknown.
-    pub(super) fn take(admin: &mut AdminSession, nodes: &[NodeView]) -> Result<Self, Failure> {
+    pub(crate) fn take(admin: &mut AdminSession, nodes: &[NodeView]) -> Result<Self, Failure> {
         let (described, _) = split("", admin.describe_topics(None)?, Str::to_string);
         let began = Instant::now();
         admin.describe_cluster()?;
@@ -136,7 +136,7 @@ impl Sample {
                 Some(PartitionSample { leader: partition.leader?, start, end, bytes: None })
             });
             let sample = TopicSample {
-                is_internal: topic.is_internal,
+                is_internal: topic.is_internal || klamm_cli_base::internal_topics::owner(name).is_some(),
                 replicas: topic.partitions.values().next().map_or(0, |partition| partition.replicas.len()),
                 ills: Ills::of(topic.partitions.values()),
                 bytes: None,

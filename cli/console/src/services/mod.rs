@@ -5,6 +5,7 @@
 
 mod balancer;
 mod connectors;
+pub(crate) mod findings;
 mod flow;
 mod json;
 mod schemas;
@@ -19,9 +20,12 @@ use maud::{Markup, html};
 
 use crate::Visit;
 use crate::auth::Right;
+use crate::fields::encoded;
+use crate::remote::{Remote, Service};
 use crate::routes::Route::{Asset, Call, Form, Live, Page};
 use crate::routes::{Entry, Route};
 use crate::ui::{self, Icon, Tone};
+use json::Json as _;
 
 const STYLE: &str = "/services.css";
 const FORMS_SCRIPT: &str = "/services-forms.js";
@@ -147,4 +151,46 @@ fn state_badge(state: &str) -> Markup {
 /// Whether a name contains the text of the filter field, in any case.
 fn matches_filter(visit: &Visit<'_>, name: &str) -> bool {
     name.to_lowercase().contains(&visit.fields.text("q").to_lowercase())
+}
+
+/// Asks a service for a page that can do without it.
+fn read<T>(
+    visit: &Visit<'_>,
+    service: Service,
+    read: fn(&Remote) -> Result<Vec<T>, Failure>,
+) -> Result<Vec<T>, Failure> {
+    if !service.is_configured(visit) {
+        return Ok(Vec::new());
+    }
+    visit.at(service).require(viewer())?;
+    read(&visit.remote(service)?.within(std::time::Duration::from_secs(4)))
+}
+
+/// The connectors, subjects and queries that match the visitor's search.
+pub(crate) fn search(visit: &Visit<'_>, shown_max: usize) -> Markup {
+    let connectors = read(visit, Service::Connect, |connect| {
+        Ok(connectors::Connector::all(connect)?
+            .iter()
+            .map(|connector| [connector.name.clone(), connector.class().to_owned()])
+            .collect())
+    });
+    let subjects = read(visit, Service::Registry, |registry| {
+        Ok(registry.get("/subjects")?.texts().map(|name| [name.to_owned(), String::new()]).collect())
+    });
+    let queries = read(visit, Service::Sql, |server| {
+        Ok(sql::queries::all(server)?
+            .iter()
+            .map(|query| [query["id"].plain(), query["sinks"][0].plain()])
+            .collect())
+    });
+    let section = |title: &str, path: &str, found: Result<Vec<[String; 2]>, Failure>| match found {
+        Err(failure) => ui::note(&format!("{title} were not searched: {}.", failure.why)),
+        Ok(mut found) => {
+            found.retain(|texts| texts.iter().any(|text| matches_filter(visit, text)));
+            let line = |[name, detail]: &&[String; 2]| html! { (ui::link(&format!("{path}{}", encoded(name)), name)) " " span.quiet { (ui::name(detail)) } };
+            let more = html! { @if found.len() > shown_max { (shown_max) " of " (found.len()) } };
+            html! { @if !found.is_empty() { (ui::section_with(title, &more, &ui::Table::new(title, found.iter().take(shown_max)).text("Name", line).all())) } }
+        }
+    };
+    html! { (section("Connectors", "/connector?name=", connectors)) (section("Subjects", "/schema?subject=", subjects)) (section("Queries", "/sql/query?id=", queries)) }
 }

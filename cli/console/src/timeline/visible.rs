@@ -65,7 +65,7 @@ pub(super) fn rows(visit: &Visit<'_>) -> Vec<Row> {
     let Visit { console, session, .. } = visit;
     let moments = console.node().and_then(|node| wait(node.look(Node::moments))).unwrap_or_default();
     let events = console.node().map(|node| node.events()).unwrap_or_default();
-    let changes = lock(&console.changes.0).clone();
+    let changes = lock(&visit.session.changes(console).0).clone();
     let administers = Right::on_cluster(Operation::Alter);
     let mut needed = BTreeSet::from([administers.clone(), Right::on_cluster(Operation::Describe)]);
     needed.extend(moments.iter().flat_map(|moment| rights_for_moment(moment)));

@@ -13,7 +13,9 @@ use crate::{Done, Visit};
 fn read_settings(text: &str) -> Result<Vec<(Str, Str)>, Failure> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let setting = |line: &str| match line.split_once('=') {
-        Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().into(), value.trim().into())),
+        Some((name, value)) if !name.trim().is_empty() => {
+            Ok((name.trim().into(), super::units::parse(name.trim(), value.trim()).into()))
+        }
         _ => Err(Failure::new(
             Exit::Usage,
             "invalid settings",
@@ -60,7 +62,7 @@ pub(crate) fn set(visit: &mut Visit<'_>) -> Result<Done, Failure> {
             format!("Restored the default of {setting} for topic {name}."),
         ),
         value => (
-            ConfigChange::Set(setting.into(), value.into()),
+            ConfigChange::Set(setting.into(), super::units::parse(setting, value).into()),
             format!("Set {setting} of topic {name} to {value}."),
         ),
     };

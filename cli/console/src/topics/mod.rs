@@ -3,6 +3,7 @@
 pub(crate) mod changes;
 pub(crate) mod settings;
 pub(crate) mod topic;
+mod units;
 
 use klamm_cli_base::connection::split_named;
 use klamm_cli_base::exit::{Exit, Failure};

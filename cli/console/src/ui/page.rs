@@ -118,6 +118,7 @@ impl Page {
 /// The layout of one page for a visitor who has logged in.
 pub(crate) struct Layout<'a> {
     pub(crate) session: &'a Session,
+    pub(crate) clusters: &'a [std::sync::Arc<crate::clusters::Cluster>],
     /// The path of the current entry of the navigation.
     pub(crate) section: &'a str,
     pub(crate) notice: Option<Notice>,
@@ -125,7 +126,11 @@ pub(crate) struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    pub(crate) fn around(&self, page: Page) -> Html<String> {
+    pub(crate) fn around(&self, mut page: Page) -> Html<String> {
+        // A refresh replaces only the page, which must say so if another tab has chosen another cluster.
+        if let Some(cluster) = self.session.login.cluster.as_ref().filter(|_| self.clusters.len() > 1) {
+            page = page.badge(Tone::Neutral, &cluster.name);
+        }
         let notices = html! {
             @if let Some(Notice { is_good, sentence, .. }) = &self.notice {
                 (notice(if *is_good { Tone::Good } else { Tone::Bad }, &name(sentence)))
@@ -146,8 +151,9 @@ impl Layout<'_> {
     fn navigation(&self) -> Markup {
         html! {
             nav #menu .menu popover aria-label="Console" {
+                (crate::clusters::menu(self.clusters, self.session))
                 form.find action="/search" role="search" aria-label="Cluster" {
-                    input #find type="search" name="q" placeholder="Search" aria-label="Search topics and groups"
+                    input #find type="search" name="q" placeholder="Search" aria-label="Search the cluster and its services"
                         autocomplete="off" spellcheck="false" required;
                     kbd aria-hidden="true" { "/" }
                 }

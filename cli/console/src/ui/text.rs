@@ -43,7 +43,21 @@ pub(crate) fn topic_link(topic: &str) -> Markup {
 }
 
 pub(crate) fn group_link(group: &str) -> Markup {
-    link(&format!("/group?id={}", encoded(group)), group)
+    let query = group
+        .strip_prefix("_confluent-ksql-")
+        .and_then(|rest| rest.split_once("query_"))
+        .map(|(_, id)| (id, "/sql/query?id=", "query"));
+    let owner = query.or_else(|| {
+        Some((
+            group.strip_prefix("connect-").filter(|name| *name != "cluster")?,
+            "/connector?name=",
+            "connector",
+        ))
+    });
+    html! {
+        (link(&format!("/group?id={}", encoded(group)), query.map_or(group, |(id, ..)| id)))
+        @if let Some((id, path, kind)) = owner { " " a.badge href={ (path) (encoded(id)) } { (kind) } }
+    }
 }
 
 /// Takes the place of a figure that is not known.

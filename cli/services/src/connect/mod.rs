@@ -11,6 +11,10 @@ use klamm_cli_common::context::Context;
 use klamm_cli_common::exit::Outcome;
 
 use crate::serve::ServeOptions;
+pub(crate) use client::put;
+#[cfg(feature = "iceberg")]
+#[doc(hidden)]
+pub use client::table::TopicTable;
 pub(crate) use serve::start;
 pub use serve::{DistributedOptions, StandaloneOptions, WorkerOptions};
 

@@ -107,6 +107,16 @@ pub(crate) fn start(place: Place) -> Starting {
         let listener = crate::settings(&place).listeners[0].to_string();
         let values = configuration.values();
         values.insert("listeners".into(), listener);
+        if !place.directories.is_empty() {
+            let allowed = values.entry(setup::DIRECTORIES.into()).or_default();
+            *allowed = place
+                .directories
+                .iter()
+                .chain(Some(&*allowed).filter(|list| !list.is_empty()))
+                .cloned()
+                .collect::<Vec<_>>()
+                .join(",");
+        }
         values.remove(PRODUCT.bootstrap_key);
         if let Some((_, url)) = place.services.iter().find(|(name, _)| *name == "registry") {
             values.entry(klamm_connect_transforms::DEFAULT_REGISTRY.into()).or_insert_with(|| url.clone());

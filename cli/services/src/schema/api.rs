@@ -23,6 +23,23 @@ pub(super) struct Api {
     pub(super) http: Http,
 }
 
+/// The type of a subject's latest schema, if it has one.
+#[cfg(feature = "iceberg")]
+pub(crate) fn schema_type(
+    properties: Vec<(String, String)>,
+    subject: &str,
+) -> Result<Option<String>, Failure> {
+    match Api::new(properties)?.call(
+        Method::GET,
+        &format!("/subjects/{}/versions/latest", path_segment(subject)),
+        None,
+    ) {
+        Ok(version) => Ok(Some(version["schemaType"].as_str().unwrap_or("AVRO").to_owned())),
+        Err(error) if error.is_not_found() => Ok(None),
+        Err(error) => Err(failure(format!("cannot look up {subject}"), error)),
+    }
+}
+
 impl Api {
     /// Reads Confluent's client properties. Without a URL, the registry is on this machine.
     pub(super) fn new(properties: Vec<(String, String)>) -> Result<Self, Failure> {

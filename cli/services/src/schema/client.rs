@@ -7,6 +7,7 @@ use bytes::Bytes;
 use klamm_cli_common::exit::Failure;
 use klamm_cli_common::schemas::{self, Decoded, Encoder, Part, SchemaChoice};
 use klamm_client::consumer::ConsumerRecord;
+use klamm_schema::BranchNames;
 use klamm_schema::framing::{KEY_HEADER, SchemaId, VALUE_HEADER};
 use klamm_schema_client::{Choice, Error, Registry, Writer};
 use klamm_service::{
@@ -64,8 +65,8 @@ impl Blocking {
     }
 }
 
-impl schemas::Registry for Blocking {
-    fn decode(&self, record: &ConsumerRecord, part: Part) -> Option<Decoded> {
+impl Blocking {
+    fn decode_with(&self, record: &ConsumerRecord, part: Part, names: BranchNames) -> Option<Decoded> {
         let bytes = part.of(record)?;
         let name = if part == Part::Key { KEY_HEADER } else { VALUE_HEADER };
         let header = record
@@ -83,11 +84,21 @@ impl schemas::Registry for Blocking {
         let json = self.wait(|registry, cx| {
             let (reader, payload) = registry.reader(cx, "", bytes, header)?;
             let mut json = Vec::with_capacity(2 * payload.len());
-            reader.codec.to_json(payload, &mut json)?;
+            reader.codec.to_json_with(payload, names, &mut json)?;
             Ok(Bytes::from(json))
         });
         let is_retriable = matches!(&json, Err(error @ (Error::Unavailable(_) | Error::Rejected { .. })) if !error.is_not_found());
         Some(Decoded { id, json: json.map_err(|error| error.to_string()), is_retriable })
+    }
+}
+
+impl schemas::Registry for Blocking {
+    fn decode(&self, record: &ConsumerRecord, part: Part) -> Option<Decoded> {
+        self.decode_with(record, part, BranchNames::Everywhere)
+    }
+
+    fn decode_plain(&self, record: &ConsumerRecord, part: Part) -> Option<Decoded> {
+        self.decode_with(record, part, BranchNames::Nowhere)
     }
 
     fn encoder(&self, subject: &str, schema: &SchemaChoice) -> Result<Option<Encoder>, Failure> {

@@ -168,7 +168,7 @@ enum Level {
 
 impl Schema {
     pub(super) fn run(self, context: &Context) -> Outcome {
-        let api = |options: &RegistryOptions| Api::new(options.properties_or_profile()?);
+        let api = |options: &RegistryOptions| Api::new(options.required_properties()?);
         match self.action {
             Action::List { prefix, registry } => list(context, &api(&registry)?, &prefix),
             Action::Show { subject, version, id, registry } => {

@@ -1,6 +1,6 @@
 //! The commands that work with schemas.
 
-mod api;
+pub(crate) mod api;
 mod client;
 mod commands;
 mod console;

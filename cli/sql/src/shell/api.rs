@@ -72,9 +72,11 @@ impl Api {
         timeout_s: u32,
     ) -> Result<Self, Failure> {
         let variable = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-        let file = service_profile::properties("sql", file, url.or(variable.as_deref()))?;
+        let file = service_profile::require("sql", file, url.or(variable.as_deref()))?;
         Self::at(
-            url.or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL),
+            &service_profile::with_scheme(
+                url.or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL),
+            ),
             file.pairs(),
             timeout_s,
         )

@@ -161,9 +161,10 @@ impl ConfigKey {
                 require(number >= least, format!("Value must be at least {least}"))?;
                 require(number <= most, format!("Value must be no more than {most}"))
             }
-            Some(Validator::OneOf(choices)) => {
-                require(is_one_of(choices), format!("Value must be one of: {}", choices.join(", ")))
-            }
+            Some(Validator::OneOf(choices)) => require(
+                is_one_of(choices),
+                format!("Value must be one of: {}", choices.join(", ").trim_start_matches(", ")),
+            ),
             Some(Validator::NonEmpty) => require(!value.is_empty(), "Value must not be empty".into()),
             Some(Validator::Custom(check)) => check(value),
             None => Ok(()),

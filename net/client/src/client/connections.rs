@@ -85,7 +85,11 @@ impl<K: Copy + Ord> Connections<K> {
                 Report::Drained => continue,
                 Report::Disconnected(reason, _) => {
                     self.disconnect(client, &node);
-                    (client, ClientInput::Disconnected(node), Some(reason))
+                    (
+                        client,
+                        ClientInput::Disconnected(node),
+                        Some(reason).filter(|reason| !reason.ends_with(crate::client::WAS_IDLE)),
+                    )
                 }
             };
         }

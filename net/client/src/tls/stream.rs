@@ -84,6 +84,16 @@ pub(super) fn poll_send<S: AsyncWrite + Unpin>(
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
+    /// The certificate of the peer's chain that expires first.
+    #[doc(hidden)]
+    pub fn first_to_expire(&self) -> Option<super::Described> {
+        self.session
+            .peer_certificates()?
+            .iter()
+            .filter_map(|der| super::describe(der))
+            .min_by_key(|certificate| certificate.not_after)
+    }
+
     fn poll_send(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         poll_send(&mut self.socket, &mut self.session, cx)
     }

@@ -99,8 +99,8 @@ impl Panel {
         print_line(&format!("  address  {}", bold(&address, context)));
         print_line(&format!("  data     {}", dirs.join(", ")));
         print_line(&format!("  flush    {}", flush_words(self.flush)));
-        if let Some(console) = console {
-            print_line(&format!("  console  {}", bold(&console, context)));
+        if let Some(console) = &console {
+            print_line(&format!("  console  {}", bold(console, context)));
         }
         print_services(services, context);
         print_http(self.web, http);
@@ -118,10 +118,14 @@ impl Panel {
             print_line(&format!("  CA       {}", secure.path("ca.pem")));
         }
         let file = if self.is_secured { " --command-config client.properties" } else { "" };
-        print_commands(
-            &beside.client_option.clone().unwrap_or_else(|| format!("{}{file}", server_option(&address))),
-            &[],
-        );
+        if beside.demo.is_some() {
+            print_demo(console.as_deref(), &server_option(&address));
+        } else {
+            print_commands(
+                &beside.client_option.clone().unwrap_or_else(|| format!("{}{file}", server_option(&address))),
+                &[],
+            );
+        }
         print_line("");
         print_line("Ctrl-C stops the node.");
     }
@@ -238,6 +242,18 @@ fn server_option(address: &str) -> String {
 fn say_ready(address: &str, services: &Services) {
     services.iter().for_each(|(name, url)| logging::say(&format!("the service {name} is ready at {url}")));
     logging::say(&format!("Klamm {} is ready at {address}", env!("CARGO_PKG_VERSION")));
+}
+
+fn print_demo(console: Option<&str>, server: &str) {
+    print_line("");
+    print_line(
+        "Two connectors write users and pageviews, three queries join and count them, and the group analytics follows.",
+    );
+    console.into_iter().for_each(|console| print_line(&format!("Open {console}/flow to watch.")));
+    print_line("Try in another terminal:");
+    for command in ["consume visits", "sql -e 'SELECT * FROM pages;'", "group describe analytics", "doctor"] {
+        print_line(&format!("  {} {command}{server}", program()));
+    }
 }
 
 fn print_head(what: &str, context: &Context) {

@@ -9,6 +9,8 @@ use klamm_wire::Str;
 use super::audit::Audit;
 use super::own_client::OwnClient;
 use super::secure::Secure;
+use crate::client_properties::ClientProperties;
+use crate::connection::ClusterOptions;
 use crate::exit::{Exit, Failure};
 use crate::properties::Properties;
 
@@ -24,6 +26,16 @@ pub(super) struct Protection {
 }
 
 impl Protection {
+    /// A client with the node's own identity.
+    pub(super) fn client(&self, brokers: &[(Str, u16)]) -> Option<ClusterOptions> {
+        let properties = ClientProperties::read(
+            None,
+            &self.security().map(|security| security.client).unwrap_or_default(),
+        )
+        .ok()?;
+        ClusterOptions::of(&joined(brokers)).with(properties).ok()
+    }
+
     pub(super) fn new(given: &Properties, node: &Config, secure: Option<Secure>) -> Result<Self, Failure> {
         let own = OwnClient::of(given, node);
         let protocol = node.broker_listeners().next().map(|listener| node.security_protocol(&listener.name));

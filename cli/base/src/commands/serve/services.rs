@@ -4,6 +4,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use klamm_cli_common::discovery;
 use klamm_cli_common::services::registered;
 pub use klamm_cli_common::services::{Entry, Error, Place, Started, Starting, register};
 
@@ -14,6 +15,7 @@ use tokio::task::JoinHandle;
 
 use super::protection::Protection;
 use super::signals::Signals;
+use crate::connection::ClusterOptions;
 use crate::console;
 use crate::exit::{Exit, Failure, Outcome};
 
@@ -47,6 +49,11 @@ pub(super) struct Services {
     running: Vec<Running>,
     /// The first failure.
     outcome: Outcome,
+    /// The broker whose setting lists the services, and how to reach it once it does.
+    node: i32,
+    cluster: Option<ClusterOptions>,
+    directories: Vec<String>,
+    pub(super) demo: Option<fn(Place) -> Starting>,
     pub(super) protection: Protection,
     /// With `--secure`: the option with which commands connect.
     pub(super) client_option: Option<String>,
@@ -97,7 +104,50 @@ impl Services {
             outcome: Ok(()),
             protection,
             client_option: None,
+            node: 0,
+            cluster: None,
+            directories: Vec::new(),
+            demo: None,
         })
+    }
+
+    pub(super) fn configure(
+        self,
+        node: i32,
+        directories: Vec<String>,
+        has_demo: bool,
+    ) -> Result<Self, Failure> {
+        let demo = klamm_cli_common::services::DEMO.get().copied().filter(|_| has_demo);
+        if has_demo && demo.is_none() {
+            return Err(Failure::new(
+                Exit::Usage,
+                "cannot use --demo",
+                "this binary lacks the registry, Connect or SQL",
+            ));
+        }
+        if !directories.is_empty() && self.chosen.iter().all(|(entry, ..)| entry.name != "connect") {
+            return Err(Failure::new(Exit::Usage, "cannot use --allow-directory", "it is for connectors")
+                .next("add --with connect"));
+        }
+        Ok(Self { node, directories, demo, ..self })
+    }
+
+    async fn announce(&self, services: Vec<(&'static str, String)>) -> bool {
+        let (Some(cluster), node) = (self.cluster.clone(), self.node) else { return true };
+        tokio::task::spawn_blocking(move || discovery::announce(&cluster, node, &services))
+            .await
+            .unwrap_or(false)
+    }
+
+    async fn start_demo(&mut self, brokers: Vec<(Str, u16)>) -> Outcome {
+        let Some(start) = self.demo else { return Ok(()) };
+        let mut place = Place::new("demo", String::new(), 0);
+        (place.brokers, place.services) = (brokers, self.urls());
+        let Started { url, stop, ended, .. } = start(place)
+            .await
+            .map_err(|error| Failure::new(Exit::Failure, "cannot start the demo", error))?;
+        self.running.push(Running { name: "demo", url, stop, ended: tokio::spawn(ended) });
+        Ok(())
     }
 
     /// Starts the services, as many at the same time as possible. Returns `false` after a failure or a signal.
@@ -128,7 +178,7 @@ impl Services {
                 let (name, port) = (entry.name, *port);
                 let mut place = Place::new(name, host.clone(), port);
                 (place.brokers, place.services) = (brokers.clone(), services.clone());
-                place.security = securities.next();
+                (place.security, place.directories) = (securities.next(), self.directories.clone());
                 starting.push((name, tokio::spawn((entry.start)(place))));
                 services.extend(predicted_url(scheme, host, port).map(|url| (name, url)));
             }
@@ -142,7 +192,17 @@ impl Services {
                 return false;
             }
         }
-        self.outcome = self.protection.publish(&self.urls()).map(|option| self.client_option = option);
+        self.cluster = self.protection.client(&brokers).filter(|_| !self.running.is_empty());
+        if !self.announce(self.urls()).await {
+            tracing::warn!("cannot set klamm.services, so commands need the URLs of the services");
+        }
+        let demo = tokio::select! {
+            outcome = self.start_demo(brokers) => outcome,
+            () = signals.next() => return false,
+        };
+        self.outcome = demo
+            .and_then(|()| self.protection.publish(&self.urls()))
+            .map(|option| self.client_option = option);
         self.outcome.is_ok()
     }
 
@@ -175,11 +235,16 @@ impl Services {
 
     /// The names and URLs of the running services.
     pub(super) fn urls(&self) -> Vec<(&'static str, String)> {
-        self.running.iter().map(|running| (running.name, running.url.clone())).collect()
+        self.running
+            .iter()
+            .filter(|running| !running.url.is_empty())
+            .map(|running| (running.name, running.url.clone()))
+            .collect()
     }
 
     /// Stops the services, the last one first. Returns the first failure since their start.
     pub(super) async fn stop(mut self) -> Outcome {
+        self.announce(Vec::new()).await;
         while let Some(Running { name, stop, ended, .. }) = self.running.pop() {
             drop(stop);
             let stopped =

@@ -1,7 +1,7 @@
 // The SQL editor: highlighting, running statements, and live results. The console has escaped all text in the HTML of its events.
 
 /** @typedef {{result?: string, error?: string, line?: number, column?: number, columns?: string, rows?: string[], count?: number,
- *   newestFirst?: boolean, end?: string}} Update */
+ *   newestFirst?: boolean, key?: number[], end?: string}} Update */
 
 const ROWS_MAX = 500;
 /** Longer text is not highlighted. */
@@ -27,6 +27,8 @@ const stop = find("#stop", HTMLButtonElement);
 const results = find("#results", HTMLElement);
 const progress = find("#progress", HTMLElement);
 let running = new AbortController();
+/** The columns by which a row replaces an earlier one. @type {number[]} */
+let keyColumns = [];
 
 /** Draws the text behind the text area, whose own text is transparent. */
 function highlight() {
@@ -68,14 +70,38 @@ function table() {
 }
 
 /** @param {Update} update */
-function show({ result, error, line, column, columns, rows, newestFirst }) {
+function show({ result, error, line, column, columns, rows, newestFirst, key }) {
+  if (columns) keyColumns = key ?? [];
   results.insertAdjacentHTML("beforeend", result ?? error ?? "");
   if (line && column) point(line, column);
   if (columns) table().createTHead().innerHTML = columns;
   if (!rows) return;
   const body = table().tBodies[0];
   body.insertAdjacentHTML(newestFirst ? "afterbegin" : "beforeend", (newestFirst ? rows.reverse() : rows).join(""));
+  showTimes(body);
+  if (keyColumns.length) updateInPlace(body);
   for (const row of [...body.rows].slice(ROWS_MAX)) row.remove();
+}
+
+/** @param {HTMLTableSectionElement} body */
+function showTimes(body) {
+  const headings = [...table().querySelectorAll("th")].filter((cell) => /^(WINDOWSTART|WINDOWEND|ROWTIME) BIGINT/.test(cell.textContent ?? ""));
+  for (const cell of headings.flatMap(({ cellIndex }) => [...body.rows].map((row) => row.cells[cellIndex]))) {
+    if (!/^\d{1,14}$/.test(cell?.textContent ?? "")) continue;
+    cell.title = cell.textContent ?? "";
+    cell.textContent = new Date(Number(cell.title)).toISOString().replace(".000", "");
+  }
+}
+
+/** Moves the newest row of each key to the place of its oldest. @param {HTMLTableSectionElement} body */
+function updateInPlace(body) {
+  /** @type {Map<string, Element>} */
+  const shown = new Map();
+  for (const row of [...body.rows].reverse()) {
+    const key = keyColumns.map((column) => row.cells[column]?.outerHTML).join();
+    shown.get(key)?.replaceWith(row);
+    shown.set(key, row);
+  }
 }
 
 /** The events of a response. @param {Response} response @returns {AsyncGenerator<Update>} */
@@ -126,6 +152,7 @@ async function run() {
 /** @param {Update} update */
 function order({ newestFirst, count = 0 }) {
   if (!newestFirst) return "";
+  if (keyColumns.length) return " received; the latest of each key is shown";
   return count > ROWS_MAX ? `, of which up to ${ROWS_MAX} recent ones are shown, newest first` : ", newest first";
 }
 

@@ -50,7 +50,7 @@ fn finished(reply: Reply, what: &str) -> Result<Value, Failure> {
 }
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Balancer.is_configured() {
+    if !Service::Balancer.is_configured(visit) {
         return Ok(Service::Balancer.missing("Balancer"));
     }
     visit.at(Service::Balancer).require(viewer())?;

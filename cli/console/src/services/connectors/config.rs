@@ -59,6 +59,19 @@ fn entered(fields: &Fields, stored: &Value) -> Result<Value, Failure> {
             config.insert(key.into(), value.replace("\r\n", "\n").into());
         }
     }
+    let pasted = fields.raw(MORE).trim_start_matches('\u{feff}').trim();
+    if pasted.starts_with('{') {
+        let json: Value =
+            serde_json::from_str(pasted).map_err(|error| Failure::new(Exit::Usage, "invalid JSON", error))?;
+        let settings =
+            json.get("config").unwrap_or(&json).entries().chain(json.get("name").map(|name| ("name", name)));
+        config.extend(
+            settings
+                .filter(|(_, value)| !value.is_null() && *value != HIDDEN)
+                .map(|(key, value)| (key.to_owned(), value.plain().into())),
+        );
+        return Ok(config.into());
+    }
     let lines = (1..).zip(fields.raw(MORE).lines().map(str::trim));
     for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         let why = || format!("line {number} is not of the form NAME=VALUE");

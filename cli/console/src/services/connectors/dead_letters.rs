@@ -150,6 +150,7 @@ pub(crate) fn replay(visit: &mut Visit<'_>) -> Result<Done, Failure> {
             .split_once('.')
             .and_then(|(partition, offset)| partition.parse().ok().zip(offset.parse().ok()));
         let (partition, offset) = numbers.ok_or_else(|| refuse("its position is invalid"))?;
+        crate::records::Mask::refuse(topic)?;
         let record = record_at(visit, topic, partition, offset)?;
         let target =
             origin(&record, &connector).ok_or_else(|| refuse("its original topic is unknown"))?.to_owned();
@@ -161,7 +162,11 @@ pub(crate) fn replay(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     for (sent, place) in places.iter().enumerate() {
         if let Err(mut failure) = send(visit, place) {
             if sent > 0 {
-                visit.console.changes.note(&visit.session.login.user, &sentence(sent), Vec::new());
+                visit.session.changes(visit.console).note(
+                    &visit.session.login.user,
+                    &sentence(sent),
+                    Vec::new(),
+                );
                 failure.what =
                     format!("the oldest {sent} of {} were replayed, then {}", places.len(), failure.what);
             }

@@ -29,21 +29,40 @@ pub(crate) fn classes(visit: &mut Visit<'_>) -> Result<Page, Failure> {
     let section = |title: &str, kind: &str| {
         let of_kind = plugins.items().iter().filter(|plugin| plugin["type"] == kind);
         let mut classes: Vec<&str> = of_kind.map(|plugin| plugin["class"].text()).collect();
-        classes.sort_by_key(|class| short_class(class));
+        let system = |class| super::systems::of(class, kind == "sink");
+        classes.sort_by_key(|class| system(*class));
         let cards = html! {
             div.classes {
-                @for class in classes {
-                    a.card href={ "/connector/config?class=" (encoded(class)) } {
-                        strong { (ui::name(short_class(class))) }
-                        span.note { (ui::name(class.rsplit_once('.').map_or("", |(package, _)| package))) }
+                @for variants in classes.chunk_by(|one, next| system(*one) == system(*next)) {
+                    @let (name, purpose) = system(variants[0]);
+                    div.card {
+                        strong { (ui::name(name)) }
+                        span.note { (purpose) }
+                        @for class in variants {
+                            a href={ "/connector/config?class=" (encoded(class)) } title=(class) {
+                                (ui::name(short_class(class)))
+                                @if variants.len() > 1 { " (" (ui::name(class.split('.').nth(1).unwrap_or("klamm"))) ")" }
+                            }
+                        }
                     }
                 }
             }
         };
         ui::section(title, &cards)
     };
-    let body = html! { (section("Sources: into Kafka", "source")) (section("Sinks: out of Kafka", "sink")) };
-    Ok(page("Create a connector", body).under("/connectors", "Connectors"))
+    // A refused text is not shown again, because it may contain passwords.
+    let paste = html! {
+        form.settings method="post" action=(SAVE) data-checked {
+            (change_form(visit, SAVE, "/connectors/new").fields())
+            textarea name=(MORE) rows="8" aria-label="Configuration" spellcheck="false" placeholder=r#"{"name": "…", "config": {…}}"# {}
+            section #verdict aria-live="polite" {}
+            div.actions { button.primary { "Create connector" } button type="button" data-check="/connector/validate" { "Validate" } }
+        }
+    };
+    let paste = may_change(visit.at(Service::Connect), administrator())
+        .then(|| ui::folded("Paste JSON or properties", &paste));
+    let body = html! { (paste.unwrap_or_default()) (section("Sources: into Kafka", "source")) (section("Sinks: out of Kafka", "sink")) };
+    Ok(page("Create a connector", body).under("/connectors", "Connectors").asset(FORMS_SCRIPT))
 }
 
 /// The form for the field `class`, or the configuration of the connector in the field `name`.
@@ -73,6 +92,12 @@ pub(crate) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
             .text("Value", |setting| html! { code { (ui::name(&setting.value)) } })
             .all()
     };
+    let config: Value = settings
+        .iter()
+        .filter(|setting| !connector.config()[&setting.key].is_null())
+        .map(|setting| (&setting.key, &*setting.value))
+        .collect();
+    let body = html! { (body) (ui::folded("As JSON", &ui::code(&format!("{:#}", json!({"name": connector.name, "config": config}))))) };
     Ok(connector.page("Configuration", body).asset(FORMS_SCRIPT))
 }
 
@@ -148,6 +173,13 @@ impl Setting {
                 label for={ "setting-" (id) } { code { (ui::name(&self.key)) } @if self.is_required() { span { "required" } } }
                 @if value.contains('\n') || self.key == "schema.string" {
                     textarea id={ "setting-" (id) } name=(name) rows="2" spellcheck="false" aria-describedby=(help) { "\n" (value) }
+                } @else if !self.is_secret && (CONVERTERS.contains(&&*self.key) || self.key == "quickstart") && !suggestions.is_empty() {
+                    select id={ "setting-" (id) } name=(name) aria-describedby=(help) {
+                        option value="" { "default" }
+                        @for choice in suggestions.iter().filter(|choice| !choice.is_empty()).chain(Some(&value).filter(|own| !own.is_empty() && !suggestions.contains(own))) {
+                            option value=(choice) selected[*choice == value] { (ui::visible(choice)) }
+                        }
+                    }
                 } @else {
                     input id={ "setting-" (id) } type=(if self.is_secret { "password" } else { "text" }) name=(name) value=(value)
                         placeholder=[default] list=[&list] spellcheck="false" aria-describedby=(help)
@@ -178,8 +210,15 @@ fn form(visit: &Visit<'_>, connect: &Remote, settings: &[Setting]) -> Markup {
             groups.entry((setting.group() != OWN_GROUP, setting.group())).or_default().push(setting);
         }
     }
-    let is_public = |line: &&str| line.split_once('=').is_none_or(|(key, value)| !is_secret(key, value));
-    let more: Vec<&str> = draft.map_or("", |draft| draft.raw(MORE)).lines().filter(is_public).collect();
+    let is_public = |line: &&str| {
+        line.split_once('=').or(line.split_once(':')).is_none_or(|(key, value)| !is_secret(key, value))
+    };
+    let more: Vec<&str> = draft
+        .map_or("", |draft| draft.raw(MORE))
+        .lines()
+        .take_while(|line| !line.trim_start().starts_with('{'))
+        .filter(is_public)
+        .collect();
     html! {
         form.settings method="post" action=(SAVE) data-checked {
             (hidden.fields())

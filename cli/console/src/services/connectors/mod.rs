@@ -5,6 +5,7 @@ pub(super) mod config;
 pub(super) mod dead_letters;
 pub(super) mod form;
 pub(super) mod offsets;
+mod systems;
 
 use klamm_cli_base::exit::Failure;
 use maud::{Markup, html};
@@ -86,7 +87,7 @@ impl Connector {
     }
 
     /// The errors of the connector and its tasks, each with the name of what has failed.
-    fn errors(&self) -> impl Iterator<Item = (String, &str)> {
+    pub(super) fn errors(&self) -> impl Iterator<Item = (String, &str)> {
         let tasks = self.tasks().iter().map(|task| (format!("Task {}", task["id"]), task));
         let all = [("Connector".to_owned(), self.own_status())].into_iter().chain(tasks);
         all.filter_map(|(name, status)| Some((name, status["trace"].as_str()?)))
@@ -141,7 +142,7 @@ fn short_class(class: &str) -> &str {
 }
 
 pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Connect.is_configured() {
+    if !Service::Connect.is_configured(visit) {
         return Ok(Service::Connect.missing("Connectors"));
     }
     visit.at(Service::Connect).require(viewer())?;

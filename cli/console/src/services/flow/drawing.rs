@@ -11,8 +11,8 @@ use crate::services::tone_of;
 use crate::ui::{self, Icon, Tone, Unit};
 
 /// The smallest width of a node, and of the space between two columns.
-const NODE_WIDTH: f64 = 164.0;
-const GAP: f64 = 36.0;
+const NODE_WIDTH: f64 = 148.0;
+const GAP: f64 = 28.0;
 /// An edge that closes a cycle is this much lower, so that it does not hide the opposite edge.
 const RETURN_OFFSET: f64 = 16.0;
 
@@ -30,6 +30,9 @@ pub(super) fn draw(graph: &Graph) -> Markup {
     let mut placed: Vec<_> = graph.nodes.iter().zip(&layout.nodes).enumerate().collect();
     placed.sort_by_key(|(_, (_, place))| (place.column, place.y as i64));
     html! {
+        div.zoom role="group" aria-label="Zoom" {
+            @for (factor, label) in [("0", "Fit"), ("1.4", "Zoom in"), ("0.714", "Zoom out")] { button type="button" data-zoom=(factor) { (label) } }
+        }
         div #graph .card tabindex="0" role="group" aria-label="Graph. The table after it has the same content." {
             div.canvas style={ "--width:" (width) "px;--node:" (percent(NODE_WIDTH)) ";height:" (height) "px" } {
                 svg viewBox={ "0 0 " (width) " " (height) } preserveAspectRatio="none" aria-hidden="true" {
@@ -86,7 +89,7 @@ fn card(number: usize, (kind, name): &Key, node: &Node, style: &str) -> Markup {
                     span { (Unit::PerSecond.show(node.rate)) }
                 }
                 @if let Some(lag) = node.lag { span.quiet { "lag " (ui::count(Some(lag))) } }
-                @if let Some(records) = node.records { span.quiet { (ui::count(Some(records))) " records" } }
+                @if let Some(records) = node.records { span.quiet { (ui::count(Some(records))) (if records == 1 { " record" } else { " records" }) } }
             }
         }
     }

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use super::connectors::{self, Connector};
 use super::json::Json as _;
 use super::sql::queries;
-use super::{listed, matches_filter, page, state_badge, viewer};
+use super::{listed, matches_filter, page, state_badge};
 use crate::fields::encoded;
 use crate::remote::{Remote, Service};
 use crate::ui::{self, Form, Page, Table, Tone, Unit};
@@ -74,12 +74,7 @@ fn read<T>(
     problems: &mut Vec<String>,
     read: fn(&Remote) -> Result<Vec<T>, Failure>,
 ) -> Vec<T> {
-    if !service.is_configured() {
-        return Vec::new();
-    }
-    let result =
-        visit.at(service).require(viewer()).and_then(|()| read(&visit.remote(service)?.within(TIMEOUT)));
-    result.unwrap_or_else(|failure| {
+    super::read(visit, service, read).unwrap_or_else(|failure| {
         problems.push(format!("{what} are not shown, because {}: {}", failure.what, failure.why));
         Vec::new()
     })

@@ -22,7 +22,7 @@ const LEVELS: [&str; 7] =
 
 /// The editor for a new subject, or for the next version of one.
 pub(crate) fn edit(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Registry.is_configured() {
+    if !Service::Registry.is_configured(visit) {
         return Ok(Service::Registry.missing("Schemas"));
     }
     let subject = visit.fields.is_set("subject").then(|| Subject::of(visit)).transpose()?;

@@ -101,7 +101,7 @@ fn indented(schema: &str) -> String {
 }
 
 pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Registry.is_configured() {
+    if !Service::Registry.is_configured(visit) {
         return Ok(Service::Registry.missing("Schemas"));
     }
     let registry = visit.remote(Service::Registry)?;
@@ -136,7 +136,7 @@ pub(super) fn list(visit: &mut Visit<'_>) -> Result<Page, Failure> {
 }
 
 pub(super) fn show(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Registry.is_configured() {
+    if !Service::Registry.is_configured(visit) {
         return Ok(Service::Registry.missing("Schemas"));
     }
     let subject = Subject::of(visit)?;

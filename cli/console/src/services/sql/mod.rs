@@ -45,7 +45,7 @@ fn page(tab: &str, body: Markup) -> Page {
 }
 
 pub(super) fn editor(visit: &mut Visit<'_>) -> Result<Page, Failure> {
-    if !Service::Sql.is_configured() {
+    if !Service::Sql.is_configured(visit) {
         return Ok(Service::Sql.missing("SQL"));
     }
     let sources = sources::visible(visit)?;

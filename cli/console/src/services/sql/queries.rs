@@ -149,3 +149,12 @@ pub(crate) fn control(visit: &mut Visit<'_>) -> Result<Done, Failure> {
     ask(&visit.remote(Service::Sql)?, &format!("{verb} {};", quoted(id)))?;
     Ok(Done { sentence: format!("{done} query {id}."), next })
 }
+
+pub(crate) fn last_error(server: &Remote, id: &str) -> String {
+    let results = ask(server, &format!("EXPLAIN {};", quoted(id))).unwrap_or_default();
+    results[0]["queryDescription"]["queryErrors"]
+        .items()
+        .last()
+        .map(|error| error["errorMessage"].plain())
+        .unwrap_or_default()
+}

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_net::untrusted::truncated;
+use klamm_sql_syntax::result_key::Key;
 use maud::{Markup, html};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -42,14 +43,21 @@ pub(super) struct Query {
     pub(super) server: Remote,
     pub(super) request: Value,
     pub(super) is_endless: bool,
+    /// Empty if rows are only appended.
+    pub(super) key: Vec<Key>,
 }
 
 impl Query {
     /// The events `before`, and then those of the query.
-    pub(super) fn stream(self, before: String) -> Body {
+    pub(super) fn stream(mut self, before: String) -> Body {
         let (sender, body) = handlers::streamed();
         tokio::spawn(async move {
-            let mut rows = Rows { events: before, is_endless: self.is_endless, ..Rows::default() };
+            let mut rows = Rows {
+                events: before,
+                key: std::mem::take(&mut self.key),
+                is_endless: self.is_endless,
+                ..Rows::default()
+            };
             let last = tokio::select! {
                 ended = self.relay(&mut rows, &sender) => match ended {
                     Ok(sentence) => format!("{}\n", json!({"end": sentence})),
@@ -105,6 +113,7 @@ fn failed(why: String) -> Failure {
 /// Turns the lines of `/query-stream` into events.
 #[derive(Default)]
 struct Rows {
+    key: Vec<Key>,
     is_endless: bool,
     /// The incomplete line, up to one byte more than the limit.
     line: Vec<u8>,
@@ -140,7 +149,9 @@ impl Rows {
                 if let Some(message) = object["message"].as_str() {
                     return Err(failed(message.to_owned()));
                 }
-                self.events.push_str(&format!("{}\n", json!({"columns": heading(&object).0})));
+                let names: Vec<&str> = object["columnNames"].texts().collect();
+                let key: Option<Vec<usize>> = self.key.iter().map(|key| key.position(&names)).collect();
+                self.events.push_str(&format!("{}\n", json!({"columns": heading(&object).0, "key": key})));
             }
             Some(b'[' | b'"') if !self.is_full() => {
                 self.count += 1;

@@ -13,7 +13,7 @@ use axum::response::{IntoResponse as _, Response};
 use klamm_cli_base::exit::{Exit, Failure};
 use klamm_core::security::acl::{Operation, ResourceType};
 use klamm_sql_syntax::{
-    Show, SqlError, SqlType, Statement, StatementText, TypeLookup, Variables, split_partial,
+    Show, SqlError, SqlType, Statement, StatementText, TypeLookup, Variables, result_key, split_partial,
 };
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -117,6 +117,22 @@ fn steps(script: &str, mut properties: Map<String, Value>) -> Result<Vec<Step>, 
     Ok(steps)
 }
 
+/// The columns by which a row replaces an earlier one.
+fn key_of(server: &Remote, text: &StatementText) -> Option<Vec<result_key::Key>> {
+    let Ok(Statement::Query(query)) = text.parse(&AnyType) else { return None };
+    let described = super::ask(server, &format!("DESCRIBE {};", query.from.name)).unwrap_or_default();
+    let source = &described[0]["sourceDescription"];
+    let keys = source["fields"]
+        .items()
+        .iter()
+        .filter(|field| field["type"] == "KEY")
+        .map(|field| field["name"].text());
+    result_key::of_query(
+        &query,
+        (source["type"] == "TABLE").then(|| (keys.collect(), source["windowType"].is_string())),
+    )
+}
+
 impl Step {
     /// The statement at its place in the script, so that the positions in the server's errors are those of the editor.
     fn placed(&self) -> String {
@@ -169,14 +185,15 @@ fn execute(visit: &Visit<'_>, events: &mut String) -> Result<Option<rows::Query>
             require_read(visit, &server, &step.effect)?;
             let request = json!({"sql": step.placed(), "properties": step.properties});
             let is_endless = !matches!(step.effect, Effect::Selects { is_push: false, .. });
-            return Ok(Some(rows::Query { server, request, is_endless }));
+            let key = if is_endless { key_of(&server, &step.text).unwrap_or_default() } else { Vec::new() };
+            return Ok(Some(rows::Query { server, request, is_endless, key }));
         }
         let request = json!({"ksql": step.placed(), "streamsProperties": step.properties});
         let results = server
             .send(Method::POST, "/ksql", Some(&request))?
             .or_fail(format!("{} has failed", step.title()))?;
         if step.effect == Effect::Changes {
-            visit.console.changes.note(
+            visit.session.changes(visit.console).note(
                 &visit.session.login.user,
                 &format!("Ran {}.", step.title()),
                 Vec::new(),
@@ -190,6 +207,7 @@ fn execute(visit: &Visit<'_>, events: &mut String) -> Result<Option<rows::Query>
 
 fn require_read(visit: &Visit<'_>, server: &Remote, effect: &Effect) -> Result<(), Failure> {
     let read = |topic: &str| {
+        crate::records::Mask::refuse(topic)?;
         visit.at(Service::Sql).require(Right(Operation::Read, ResourceType::Topic, topic.into()))
     };
     match effect {

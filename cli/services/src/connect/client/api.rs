@@ -39,16 +39,22 @@ pub struct ApiOptions {
 }
 
 impl ApiOptions {
+    pub(super) fn at(url: Option<String>) -> Self {
+        Self { url, command_config: None, timeout: 90 }
+    }
+
     /// The keys of authentication are those of a registry client.
     pub(super) fn api(&self) -> Result<Api, Failure> {
         let invalid = |why: &str| Failure::new(Exit::Usage, "cannot use the Connect worker", why);
         let variable = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-        let file = service_profile::properties(
+        let file = service_profile::require(
             "connect",
             self.command_config.as_deref(),
             self.url.as_deref().or(variable.as_deref()),
         )?;
-        let url = self.url.as_deref().or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL);
+        let url = &*service_profile::with_scheme(
+            self.url.as_deref().or(file.get("url")).or(variable.as_deref()).unwrap_or(DEFAULT_URL),
+        );
         let plain = Settings::new(url)
             .map_err(|_| invalid("a URL must have the form http[s]://HOST[:PORT][/PATH]"))?;
         let (mut tls, mut pairs) = (Vec::new(), vec![(URL_KEY, url)]);

@@ -9,6 +9,8 @@ mod offsets;
 mod pipeline;
 mod samples;
 mod status;
+#[cfg(feature = "iceberg")]
+pub(super) mod table;
 
 use std::path::PathBuf;
 
@@ -112,6 +114,12 @@ pub struct Restart {
     /// Restart only what has failed
     #[arg(long)]
     only_failed: bool,
+}
+
+/// Creates a connector, or replaces its configuration.
+pub(crate) fn put(url: Option<String>, name: &str, config: &serde_json::Value) -> Outcome {
+    let (what, path) = (format!("cannot create the connector {name}"), api::connector_path(name) + "/config");
+    ApiOptions::at(url).api()?.call(&what, klamm_service::http::Method::PUT, &path, Some(config)).map(drop)
 }
 
 impl Command {

@@ -12,6 +12,8 @@ mod lexer;
 pub mod limits;
 mod parser;
 mod print;
+#[doc(hidden)]
+pub mod result_key;
 mod script;
 #[cfg(test)]
 mod tests;

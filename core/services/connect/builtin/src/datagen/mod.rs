@@ -35,6 +35,8 @@ const TASK_ID: &str = "task.id";
 static QUICKSTARTS: LazyLock<Map<String, Json>> = LazyLock::new(|| {
     serde_json::from_str(include_str!("quickstarts.json")).expect("the file is a JSON object")
 });
+static QUICKSTART_NAMES: LazyLock<Vec<&str>> =
+    LazyLock::new(|| [""].into_iter().chain(QUICKSTARTS.keys().map(String::as_str)).collect());
 
 #[derive(Debug)]
 pub(crate) struct Datagen;
@@ -66,7 +68,8 @@ impl ConnectorClass for Datagen {
             )
             .key(
                 text(QUICKSTART, "The name of a built-in schema, such as users, pageviews or orders.")
-                    .default(""),
+                    .default("")
+                    .validator(Validator::OneOf(&QUICKSTART_NAMES)),
             )
             .key(
                 text(SCHEMA_STRING, "An Avro schema with arg.properties, in place of a quickstart.")

@@ -132,7 +132,8 @@ fn location(context: &TaskContext) -> Option<Location> {
 
 /// Whether a path is inside a directory depends on symbolic links, so only the task can find that out.
 fn check_access(config: &Config, access: &Access) -> Vec<ConfigError> {
-    let message = "The key file cannot be used, because the worker's klamm.allowed.directories is empty";
+    let message = "The key file cannot be used, because the worker's klamm.allowed.directories is empty. Set it, or CONNECT_KLAMM_ALLOWED_DIRECTORIES, \
+                   or start `klamm serve` with --allow-directory DIR";
     let is_refused = path(config).is_some() && access.directories.is_empty();
     is_refused.then(|| ConfigError::new(FILE, message)).into_iter().collect()
 }

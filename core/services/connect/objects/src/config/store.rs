@@ -224,7 +224,10 @@ fn location(path: &str, bucket: &str, access: &Access) -> Result<Location, &'sta
         return Err("Expected file:///PATH, with an absolute path");
     }
     if access.directories.is_empty() {
-        return Err("A directory cannot be used, because the worker's klamm.allowed.directories is empty");
+        return Err(
+            "A directory cannot be used, because the worker's klamm.allowed.directories is empty. Set it, or CONNECT_KLAMM_ALLOWED_DIRECTORIES, \
+                    or start `klamm serve` with --allow-directory DIR",
+        );
     }
     Ok(Location::new(format!("{}/{bucket}", path.trim_end_matches('/')), access))
 }
