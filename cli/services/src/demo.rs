@@ -1,6 +1,6 @@
 //! `klamm serve --demo`: two connectors, three queries, and a consumer group that stays behind.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use klamm_cli_common::connection::{AdminSession, ClusterOptions};
 use klamm_cli_common::services::{Error, Place, Started, Starting};
@@ -14,8 +14,8 @@ use serde_json::json;
 use crate::http::Http;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// How old a record is when the group processes it.
-const DELAY: Duration = Duration::from_secs(8);
+/// How long the group takes for each batch.
+const DELAY: Duration = Duration::from_secs(2);
 /// Datagen's quickstarts, and the longest pause between their records in milliseconds.
 const SOURCES: [(&str, u32); 2] = [("users", 500), ("pageviews", 100)];
 const STATEMENTS: [&str; 5] = [
@@ -45,9 +45,9 @@ pub(crate) fn start(place: Place) -> Starting {
         tokio::task::spawn_blocking(move || create(&cluster, &place)).await??;
 
         let connector = Connector::from_parts(TokioPlatform::current(), None, None, None);
-        let mut poll = PollOptions::default();
-        poll.max_records = 1;
-        let mut consumer = Consumer::new(&connector, config, ConsumerOptions::default(), poll);
+
+        let mut consumer =
+            Consumer::new(&connector, config, ConsumerOptions::default(), PollOptions::default());
         consumer.subscribe(["visits"])?;
         Ok(Started::new(String::new(), |stopped| async move {
             tokio::select! {
@@ -110,8 +110,7 @@ fn create(cluster: &ClusterOptions, place: &Place) -> Result<(), Error> {
 }
 
 async fn follow(consumer: &mut Consumer) {
-    while let Ok(record) = consumer.recv().await {
-        let written = SystemTime::UNIX_EPOCH + Duration::from_millis(record.timestamp_ms.unsigned_abs());
-        tokio::time::sleep(DELAY.saturating_sub(written.elapsed().unwrap_or(DELAY))).await;
+    while consumer.poll().await.is_ok() {
+        tokio::time::sleep(DELAY).await;
     }
 }

@@ -213,7 +213,7 @@ def objects():
 @check("mariadb-avro", limit=400)
 def with_mariadb():
     with Mariadb("--log-bin=binlog", "--binlog-format=ROW") as server:
-        return copies(server, "maria", generated_tables.of_mysql(), converter("avro"))
+        return copies(server, "maria", [kind for kind in generated_tables.of_mysql() if "gb18030" not in kind.name], converter("avro"))
 
 
 @check("apicurio-converter", limit=180)

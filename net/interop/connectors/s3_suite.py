@@ -109,6 +109,14 @@ def read(name, extension, *readers):
     return read_files(bucket().download(f"{name}/", os.path.join(WORK, "downloads")).rstrip("/"), extension, *readers)
 
 
+@check("an-upload-in-two-parts-short", 300)
+def multipart():
+    values = [{"n": number, "text": "x" * 100_000} for number in range(200)]
+    produce("parts", values)
+    run(sink("parts", **{"flush.size": 200, "klamm.rotate.idle.ms": -1}), 200)
+    true(lines(bucket().objects("parts/parts/")) == values, "the object differs from the records")
+
+
 @check("both-classes-short")
 def both_classes():
     produce("plain", [f'k{n}\t{{"n":{n}}}' for n in range(5)], "-K", "\t")

@@ -10,7 +10,7 @@ from check import check, main, true
 
 HEAD = """# Keys of the connectors
 
-<!-- Generated: KLAMM_UPDATE_DOCS=1 net/interop/run --only connector-reference -->
+<!-- Generated: KLAMM_UPDATE_DOCS=1 net/interop/run --only connector_reference -->
 
 These are the definitions that `GET /connector-plugins/CLASS/config` returns. Each [connector's page](README.md) explains its behaviour.
 """

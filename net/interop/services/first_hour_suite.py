@@ -91,7 +91,7 @@ def files():
 def masks():
     run("produce", "cards", "--schema", write("pay.avsc", SCHEMA), "-H", "card=visa", text='{"id": 77, "card": "visa"}')
     run("produce", "cards", "--schema-registry", "", text="card=visa")
-    home = {"XDG_CONFIG_HOME": WORK}
+    home = {"XDG_CONFIG_HOME": f"{WORK}/home"}
     klamm("profile", "add", "other", "-b", plain().bootstrap, variables=home)
     visitor = administrator(console(demo().bootstrap, "--mask", "card*:card", "--cluster", "other", variables=home))
     for path in ("records?", "records?value-as=text&", "record?", "record/bytes?", "records/export?as=csv&", "records/export?as=original&"):

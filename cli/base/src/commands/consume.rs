@@ -119,7 +119,13 @@ impl Consume {
             self.topics = matching(&mut admin, &self.topics)?;
         }
         // The cluster is asked for its registry at the first record that may need it.
-        let registry = LazyCell::new(|| if is_named { Ok(named) } else { self.registry.connect() });
+        // That needs its own thread, because the consumer's runtime has this one.
+        let find = || {
+            std::thread::scope(|scope| {
+                scope.spawn(|| self.registry.connect()).join().expect("it does not panic")
+            })
+        };
+        let registry = LazyCell::new(|| if is_named { Ok(named) } else { find() });
         let source = self.source(&mut admin)?;
         let config = ConsumerConfig {
             cluster: self.cluster.config("klamm-consume")?,

@@ -66,9 +66,14 @@ fn table<'a>(groups: Vec<Listed<'a>>, sampled: &'a Sampled) -> Table<'a, Listed<
 
 fn topics(group: &GroupSample) -> Markup {
     let Some(all) = &group.topics else { return ui::unknown() };
+    let named: Vec<_> = all
+        .keys()
+        .filter(|name| klamm_cli_base::internal_topics::owner(name).is_none())
+        .take(NAMED_MAX)
+        .collect();
     html! {
-        @for (index, topic) in all.keys().take(NAMED_MAX).enumerate() { @if index > 0 { ", " } (ui::topic_link(topic)) }
-        @if all.len() > NAMED_MAX { span.quiet { " and " (all.len() - NAMED_MAX) " more" } }
+        @for (index, topic) in named.iter().enumerate() { @if index > 0 { ", " } (ui::topic_link(topic)) }
+        @if all.len() > named.len() { span.quiet { @if named.is_empty() { "internal" } @else { " and " (all.len() - named.len()) " more" } } }
     }
 }
 

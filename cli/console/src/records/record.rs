@@ -59,7 +59,7 @@ impl<'a> View<'a> {
                     span.when { (ui::time(record.timestamp_ms)) }
                     span.partition { (record.partition.partition) }
                     span.offset { (record.offset) }
-                    @for (part, decoded) in &self.parts { span class=(part.name()) { (preview(&decoded.content)) } }
+                    @for (part, decoded) in &self.parts { span.(part.name()).long[decoded.format.ends_with("with a window")] { (preview(&decoded.content)) } }
                 }
                 div.detail {
                     (self.details(EXPANDED_BYTES))

@@ -56,7 +56,7 @@ pub(crate) fn group_link(group: &str) -> Markup {
     });
     html! {
         (link(&format!("/group?id={}", encoded(group)), query.map_or(group, |(id, ..)| id)))
-        @if let Some((id, path, kind)) = owner { " " a.badge href={ (path) (encoded(id)) } { (kind) } }
+        @if let Some((id, path, kind)) = owner { " " a.note href={ (path) (encoded(id)) } { (kind) } }
     }
 }
 

@@ -113,10 +113,6 @@ export function drawLog(state, partition, replica, mark) {
   placed.push([replica.high_watermark, drawOffset("watermark", "HW", "High watermark", replica.high_watermark)]);
   const row = placed.sort(([one], [other]) => one - other).map(([, item]) => item);
   if (!isComplete && (cells[0]?.base ?? replica.end) > replica.start) row.unshift(el("li", { class: "more", title: "Older records are not shown" }, "…"));
-  });
-  const watermark = el("li", { class: "watermark", title: `High watermark ${replica.high_watermark}` }, el("small", {}, `HW ${replica.high_watermark}`));
-  row.splice(cells.filter((cell) => cell.end <= replica.high_watermark).length, 0, watermark);
-  if ((cells[0]?.base ?? replica.end) > replica.start) row.unshift(el("li", { class: "more", title: "Older records are not shown" }, "…"));
   if (cells.length === 0) row.push(el("li", { class: "more" }, "empty"));
 
   const removedRow = (/** @type {boolean} */ isTruncated, /** @type {string} */ heading) => {

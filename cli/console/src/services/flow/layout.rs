@@ -60,16 +60,26 @@ pub(super) fn layout(count: usize, edges: &[(usize, usize)]) -> Layout {
         }
         routes.push(route);
     }
-    let mut height = -PART_GAP;
+    // Parts are stacked until they have about the shape of a screen, and the next stack goes beside them.
+    let height_max = ROW * (count as f64).sqrt().max(8.0) * 1.2;
+    let (mut height, mut bottom, mut left, mut right) = (0.0_f64, -PART_GAP, 0, 0);
     for part in parts(&vertices) {
-        height = arrange(&mut vertices, &part, height + PART_GAP);
+        if bottom > height_max {
+            (bottom, left) = (-PART_GAP, right);
+        }
+        bottom = arrange(&mut vertices, &part, bottom + PART_GAP);
+        height = height.max(bottom);
+        for index in part {
+            vertices[index].place.column += left;
+            right = right.max(vertices[index].place.column + 1);
+        }
     }
     let places = |route: Vec<usize>| route.into_iter().map(|index| vertices[index].place).collect();
     Layout {
         nodes: vertices[..count].iter().map(|vertex| vertex.place).collect(),
         routes: routes.into_iter().map(places).collect(),
         columns: vertices.iter().map(|vertex| vertex.place.column + 1).max().unwrap_or(0),
-        height: height.max(0.0),
+        height,
     }
 }
 
