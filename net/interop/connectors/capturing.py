@@ -65,7 +65,9 @@ class Side:
         self.bootstrap = Platform().bootstrap
         self.settings = {**properties(self.bootstrap, "capture", exactly_once=True), "offset.storage.partitions": 1,
                          "status.storage.partitions": 1, "offset.flush.interval.ms": 500, "scheduled.rebalance.max.delay.ms": 0}
-        self.worker: Any = JavaWorker({**self.settings, "plugin.path": plugin_path(connector)}) if connector else self.klamm_worker()
+        # MongoDB's own jar does not list its classes.
+        discovery = {"plugin.discovery": "only_scan"} if connector == "mongodb" else {}
+        self.worker: Any = JavaWorker({**self.settings, **discovery, "plugin.path": plugin_path(connector)}) if connector else self.klamm_worker()
 
     def klamm_worker(self) -> Server:
         """Starts a worker of Klamm in the group."""

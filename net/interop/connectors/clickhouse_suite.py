@@ -7,7 +7,7 @@ import re
 import threading
 import urllib.parse
 
-from capturing import converters, failure
+from capturing import failure
 from change_events import DECIMAL, struct, typed, unscaled
 from pipelines import contract, dead_letters, example, rig, use_packages
 from servers import HOST

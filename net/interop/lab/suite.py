@@ -93,7 +93,7 @@ def lessons():
                                    ("quorum-election", ".voter.leader", "Quorum epoch"), ("compaction", ".cell.gap", "0–16")]:
         with window(f"scenario={lesson}") as browser:
             go_to(browser, "Final state")
-            true(text in browser.text(selector), f"{lesson} shows {browser.text(selector)}")
+            true(text in " ".join(browser.text(selector).split()), f"{lesson} shows {browser.text(selector)}")
 
 
 @check("forwards-and-back")

@@ -22,7 +22,7 @@ class JavaWorker:
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
             self.url = f"http://127.0.0.1:{probe.getsockname()[1]}"
-        file = write("java.properties", {**settings, "listeners": self.url, "plugin.discovery": "service_load"})
+        file = write("java.properties", {"plugin.discovery": "service_load", **settings, "listeners": self.url})
         levels = write("log4j2.properties", {"rootLogger.level": "WARN"})
         self.log_path = os.path.join(WORK, "java.log")
         command = ["java", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",

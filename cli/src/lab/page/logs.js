@@ -65,7 +65,7 @@ function drawCell({ name, base, end, epoch }, classes, status, note) {
     const [id, producerEpoch, outcome] = note.transaction;
     const label = `${name}: offset ${base}, transactional id ${id}, producer epoch ${producerEpoch}, ${outcome}`;
     return el("li", { class: ["cell transactional", outcome, ...classes].join(" "), title: label, "aria-label": label },
-      el("b", {}, name), el("small", {}, `${base} · ${outcome}`), el("small", {}, id), el("small", {}, `epoch ${producerEpoch}`));
+      el("b", {}, name), el("small", {}, outcome), el("small", {}, id), el("small", {}, `epoch ${producerEpoch}`));
   }
   if (note?.tombstone) [name, status] = [`${name} ∅`, `tombstone, ${status}`];
   const title = `${name}: offset ${base}${end > base + 1 ? ` to ${end - 1}` : ""}, epoch ${epoch}, ${status}`;

@@ -48,7 +48,8 @@ export class Picture {
   show(state, other, isOwn) {
     this.state = state;
     const clients = state.clients.map((client, place) => ({ client, place }))
-      .filter(({ client }) => client.kind !== "admin client" && client.name !== "auditor" && !state.clients.some(({ name }) => client.name === `${name}-reader`));
+      .filter(({ client }) => client.kind !== "admin client" && !/^(auditor|judge-\d+-\d+)$/.test(client.name))
+      .filter(({ client }) => !state.clients.some(({ name }) => client.name === `${name}-reader`));
     grow(this.clients, clients.length).forEach((item, at) => this.showClient(item, state, clients[at].place, isOwn));
     grow(this.machines, state.machines.length).forEach((item, node) => this.showMachine(item, state, node, other));
     this.partitions.replaceChildren(...state.partitions.filter(({ internal }) => !internal).map((partition) => drawSummary(state, partition)));

@@ -196,7 +196,7 @@ impl Destination for Sink {
         let settings = self.overrides.get(&*record.topic).unwrap_or(&self.settings);
         let statements = match (settings.handler, record.value.value.is_null()) {
             ("", true) if !settings.deletes => {
-                return Err(Verdict::Skipped(Error::data("A tombstone needs delete.on.null.values=true")));
+                Err(Error::data("A tombstone needs delete.on.null.values=true"))
             }
             ("", _) => Draft { settings, consumed, rng: &mut self.rng, now_ms: self.now_ms }
                 .statement()

@@ -74,6 +74,8 @@ impl Inference {
         growth: &mut Growth,
     ) -> Result<(Schema, Vec<Value>), Error> {
         growth.add(name.len() + values.len())?;
+        let is_pattern = values.iter().any(|value| value.get("$regularExpression").is_some());
+        let name = if is_pattern { "io.debezium.mongodb.regex" } else { name };
         values.iter_mut().for_each(|value| self.unwrap(value));
         let mixed = || {
             Error::data(format!("the elements of {name} differ in their types: set array.encoding=document"))
