@@ -33,7 +33,7 @@ def console():
         common = ["orders", "-b", platform.bootstrap]
         converted = [*common, "--schema-registry", platform.urls["registry"]]
         klamm("produce", *converted, "--schema", write("order.avsc", json.dumps(SCHEMA)), text=json.dumps({"id": 4711, "item": MARKUP}))
-        klamm("produce", *common, text="\0\0\0\1\2unknown")
+        klamm("produce", *common, "--schema-registry", "", text="\0\0\0\1\2unknown")
         address = f"http://{platform.ready['http']}"
         browser = Browser(driver, chromium, free_port())
         try:

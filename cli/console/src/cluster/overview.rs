@@ -103,24 +103,6 @@ fn lagging(sampled: &Sampled) -> Markup {
         .all()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn problems_are_stated_in_sentences() {
-        let mut sample = Sample::default();
-        sample.topics.entry("t".into()).or_default().ills.not_preferred = 2;
-        assert!(problems(&sample, 0).is_empty());
-        let ills = &mut sample.topics.entry("u".into()).or_default().ills;
-        (ills.without_leader, ills.under_replicated) = (1, 3);
-        assert_eq!(
-            problems(&sample, 1),
-            ["1 partition is offline.", "1 broker is fenced.", "3 partitions are under-replicated."]
-        );
-    }
-}
-
 fn restarts() -> Vec<String> {
     let restarted =
         klamm_net::services::all().into_iter().filter(|(_, health)| !health.is_down && health.failures > 0);

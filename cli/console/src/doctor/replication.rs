@@ -113,3 +113,35 @@ fn full_disks(sample: &Sample) -> impl Iterator<Item = Finding> {
         ))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sampler::Disk;
+
+    #[test]
+    fn problems_are_stated_in_sentences() {
+        let found = |sample: &Sample| {
+            examine(&ClusterDescription::default(), None, sample)
+                .into_iter()
+                .map(|finding| finding.what)
+                .collect::<Vec<_>>()
+        };
+        let mut sample = Sample::default();
+        sample.topics.entry("t".into()).or_default().ills.not_preferred = 2;
+        assert!(found(&sample).is_empty());
+
+        let ills = &mut sample.topics.entry("u".into()).or_default().ills;
+        (ills.without_leader, ills.under_replicated) = (1, 3);
+        sample.loads.entry(3).or_default();
+        sample.disks.insert(1, Disk { used: 0, space: Some((4, 100)), failed: 1 });
+        let expected = [
+            "1 partition is offline.",
+            "1 broker is fenced.",
+            "3 partitions are under-replicated.",
+            "1 log directory has failed.",
+            "A disk of broker 1 has only 4 % free.",
+        ];
+        assert_eq!(found(&sample), expected);
+    }
+}
