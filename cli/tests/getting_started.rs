@@ -45,7 +45,7 @@ fn the_readme_and_the_getting_started_page_work_in_sequence() {
             assert_eq!(broker.take().map_or(Some(0), Broker::stop), Some(0));
             let others =
                 ["registry", "rest", "connect", "balancer"].map(|name| format!("{name}=127.0.0.1:0"));
-            let line = line.replace("--with all", &format!("--with sql={sql},{}", others.join(",")));
+            let line = line.replace("--demo", &format!("--demo --with sql={sql},{}", others.join(",")));
             let serve = format!("exec {line} --listen 127.0.0.1:{port} -o json");
             broker = Some(Broker::spawn(bash(directory, &serve).stderr(Stdio::null())));
             continue;
@@ -55,7 +55,6 @@ fn the_readme_and_the_getting_started_page_work_in_sequence() {
         let line = line.replace("localhost:9092", address);
         let mut command =
             bash(directory, &if runs_until_stopped { format!("exec {line}") } else { line.clone() });
-        command.env("KLAMM_SQL_URL", format!("http://{sql}"));
         let mut child = command.env("KLAMM_BOOTSTRAP_SERVER", address).spawn().expect("bash runs");
         if runs_until_stopped {
             BufReader::new(child.stdout.as_mut().expect("piped")).read_line(&mut printed).expect("a record");

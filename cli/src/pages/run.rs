@@ -98,14 +98,14 @@ fn scripted_faults(trace: &Trace, end: Nanos) -> Vec<Strike> {
             "kill" => ('C', "crash"),
             "stop" => ('A', "shutdown"),
             "pause" => ('Z', "pause"),
-            "rot" | "slow" | "fail" => ('D', "disk fault"),
+            "corrupt" | "rot" | "slow" | "fail" => ('D', "disk fault"),
             "heal" | "end" => {
                 open.drain(..).for_each(|place| strikes[place].lasts = time - strikes[place].time);
                 continue;
             }
             _ => continue,
         };
-        let lasts = letter == 'N' && !step.starts_with("hold") && !step.starts_with("lose");
+        let lasts = letter == 'N' && !["hold", "drop", "lose"].iter().any(|word| step.starts_with(word));
         open.extend(lasts.then_some(strikes.len()));
         let (name, text) = (name.to_owned(), line.text[3..].to_owned());
         strikes.push(Strike { time, lasts: if lasts { end - time } else { 0 }, letter, name, text });

@@ -155,15 +155,26 @@ impl Consume {
         let until = Until { count: self.count, ends, silence: None, tells, reach };
         let mut stdout = klamm_net_client::terminal::RecordOutput::lock();
         let is_json = context.is_json();
+        let mut decodes = self.format != Format::Hex;
         let take = |record: &ConsumerRecord| {
-            if self.format != Format::Hex
+            if decodes
                 && may_have_schema(record)
                 && let Some(registry) = registry
                     .as_ref()
                     .map_err(|failure| io::Error::new(io::ErrorKind::InvalidData, failure.to_string()))?
             {
-                self.print_decoded(&mut stdout, &**registry, record, is_json, is_named)?;
-            } else if is_json {
+                match self.print_decoded(&mut stdout, &**registry, record, is_json, is_named) {
+                    // A registry that nobody has asked for must not stop the command.
+                    Err(error) if !is_named && error.kind() == io::ErrorKind::InvalidData => {
+                        say(&format!(
+                            "warning: from here on, records are printed without their schemas: {error}"
+                        ));
+                        decodes = false;
+                    }
+                    printed => return printed.and_then(|()| stdout.flush()),
+                }
+            }
+            if is_json {
                 writeln!(stdout, "{}", record_as_json(record))?;
             } else {
                 self.print(&mut stdout, record)?;
@@ -234,8 +245,7 @@ impl Consume {
         });
         if let Some(why) = found.iter().find_map(|(_, it)| it.json.as_ref().err().filter(|_| it.is_retriable))
         {
-            let hint = if is_named { "" } else { "; --schema-registry '' prints the bytes" };
-            return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{why}{hint}")));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why.clone()));
         }
         if !is_json {
             return self.print(out, &converted);

@@ -27,7 +27,7 @@ pub(super) fn faults(run: Filmed<'_>, from: Nanos, to: Nanos) -> Vec<Step> {
                 steps.push((time, "The final audit cut the power of all nodes.".to_owned()))
             }
             _ if is_network_step(step) => steps.push((time, format!("Network fault: {step}."))),
-            "pause" | "rot" | "slow" | "fail" => steps.push((time, format!("Fault: {step}."))),
+            "pause" | "corrupt" | "rot" | "slow" | "fail" => steps.push((time, format!("Fault: {step}."))),
             "heal" | "end" if time <= from => steps.clear(),
             _ => {}
         }

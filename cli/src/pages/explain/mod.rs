@@ -211,7 +211,10 @@ pub(super) fn names(nodes: &[usize]) -> String {
 
 /// Whether a step of a scenario is a network fault.
 pub(super) fn is_network_step(step: &str) -> bool {
-    matches!(step.split(' ').next(), Some("cut" | "stall" | "refuse" | "delay" | "hold" | "lose"))
+    matches!(
+        step.split(' ').next(),
+        Some("partition" | "cut" | "stall" | "refuse" | "delay" | "hold" | "drop" | "lose")
+    )
 }
 
 /// The ISR of a partition whenever it changed, starting with the first one.
