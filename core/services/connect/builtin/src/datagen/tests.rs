@@ -140,7 +140,7 @@ fn an_invalid_or_unsupported_schema_is_rejected() {
             Datagen.check(&config(&[("kafka.topic", "t"), ("schema.string", &schema)]), &Access::default());
         assert!(errors[0].message.contains(reason), "{errors:?}");
     }
-    let errors = Datagen.check(&config(&[("kafka.topic", "t"), ("quickstart", "user")]), &Access::default());
+    let errors = Datagen.definition().check(&config(&[("kafka.topic", "t"), ("quickstart", "user")]));
     assert!(errors[0].message.contains("users, "), "{errors:?}");
 }
 

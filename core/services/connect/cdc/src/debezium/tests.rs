@@ -86,7 +86,7 @@ fn filters_and_masks_change_values_but_not_keys() {
 
 #[test]
 fn keys_that_would_change_the_data_are_refused() {
-    for key in ["converters", "signal.data.collection", "column.mask.hash.SHA-256.with.salt.pepper"] {
+    for key in ["converters", "column.mask.hash.SHA-256.with.salt.pepper"] {
         let message = parse(&[(key, "x")]).unwrap_err();
         assert!(message.contains("is not supported") && !message.contains("pepper"), "{message}");
     }

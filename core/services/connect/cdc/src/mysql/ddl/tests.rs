@@ -118,7 +118,7 @@ fn statements_have_the_effect_that_they_have_on_the_server() {
         ),
         (&["DROP TEMPORARY TABLE t", "ALTER TABLE t RENAME u"], "the schema history has no table d.t"),
         (&["ALTER TABLE t DROP c"], "a statement does not fit the schema history (it has no column c)"),
-        (&["ALTER TABLE t ADD c UUID"], "a statement cannot be parsed (the column c has an unknown type)"),
+        (&["ALTER TABLE t ADD c MONEY"], "a statement cannot be parsed (the column c has an unknown type)"),
     ] {
         let all = [&["CREATE TABLE t (a INT, b CHAR, CONSTRAINT p PRIMARY KEY (a))"], statements].concat();
         assert_eq!(summary(&run(&all, 0)), expected, "{statements:?}");
