@@ -275,7 +275,7 @@ pub struct ProduceSchemas {
 }
 
 impl ProduceSchemas {
-    /// Most topics have no schema, so a registry that nobody has asked for must not stop the command.
+    /// Most topics have no schema, so a registry that the user has not named must not stop the command.
     fn encoders_of_cluster(&self, topic: &str, has_keys: bool) -> Result<Vec<(Part, Encoder)>, Failure> {
         let Some(registry) = self.registry.connect()? else { return Ok(Vec::new()) };
         let mut encoders = Vec::new();

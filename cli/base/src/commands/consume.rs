@@ -164,7 +164,7 @@ impl Consume {
                     .map_err(|failure| io::Error::new(io::ErrorKind::InvalidData, failure.to_string()))?
             {
                 match self.print_decoded(&mut stdout, &**registry, record, is_json, is_named) {
-                    // A registry that nobody has asked for must not stop the command.
+                    // A registry that the user has not named must not stop the command.
                     Err(error) if !is_named && error.kind() == io::ErrorKind::InvalidData => {
                         say(&format!(
                             "warning: from here on, records are printed without their schemas: {error}"

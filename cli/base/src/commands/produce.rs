@@ -117,7 +117,7 @@ impl Produce {
             let why = "transactions require acknowledgement by all in-sync replicas";
             return Err(Failure::new(Exit::Usage, "--transactional-id needs --acks all", why));
         }
-        self.cluster.config("klamm-produce")?;
+        let mut cluster = self.cluster.config("klamm-produce")?;
         self.cluster.knock()?;
         let copies = self.from_json.then(|| self.schemas.registry.connect().map(Copies::new)).transpose()?;
         let encoders = self
@@ -127,7 +127,6 @@ impl Produce {
             self.say_if_new()?;
         }
         let timeout_ms = self.cluster.timeout_ms();
-        let mut cluster = self.cluster.config("klamm-produce")?;
         cluster.request_timeout_ms = cluster.request_timeout_ms.min(timeout_ms);
         let config = ProducerConfig {
             acks: self.acks.acks(),
